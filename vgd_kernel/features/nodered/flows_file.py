@@ -6,6 +6,7 @@ import logging
 import sys
 from dataclasses import asdict, replace
 from functools import cache, partial
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from vgd_kernel.engine import RunOptions
@@ -47,6 +48,7 @@ async def open_runtime(
     *,
     strict: bool = False,
     js: SettingsJs | None = None,
+    server_state: Path | None = None,
 ) -> ServedRuntime:
     """Run one flows file behind Node-RED's admin API, both on the configured port.
 
@@ -55,6 +57,7 @@ async def open_runtime(
         files: The flows file and its related files.
         strict: Start no flows if a node type is unknown or a config is invalid.
         js: Node-RED's ``settings.js``, whose plain data is already in ``settings``.
+        server_state: The state folder of the deployments that share the port, if any do.
 
     Raises:
         FlowError: The port is unavailable, or a file is invalid.
@@ -128,6 +131,8 @@ async def open_runtime(
         )
         if server.routes.admin_root is not None:
             server.routes.extensions.append(resources(server.routes.admin_root, catalog.packages))
+        if server_state is not None:
+            await served.front.restore(server_state)
         await served.open()
         hold.announce(served.url)
     except BaseException:

@@ -11,6 +11,7 @@ A server whose term has lapsed renews no worker's lease. A single server starts 
 - `etcd` and `etcd_process`: the client and the process.
 - `file_sync` and `records`: merge the files of secrets and the workers' authority through etcd.
 - `enrollment` and `roster`: joining and leaving. `gate` and `keys`: the TLS port between servers.
+- `webhooks`: followers forward the HTTP requests of deployments to the leader.
 - `extension`: the Jupyter server's side. `extension.leadership` runs the platform while this server
   leads, and `extension.group_changes` goes from one server to several and back.
 """

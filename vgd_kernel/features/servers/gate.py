@@ -6,6 +6,7 @@ JSON, which has one of these operations:
 - ``join``: a new server presents a token (`enrollment`). Only this works without a certificate.
 - ``snapshot``: request the SQLite file, for a server that is too far behind the log.
 - ``api``: turn the connection into a `Tunnel` to this server's REST API.
+- ``routes`` and ``http``: follow the routes of deployments, and forward requests (`webhooks`).
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ import sqlite3
 import ssl
 import tempfile
 from asyncio import StreamReader, StreamWriter
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -31,6 +32,9 @@ from vgd_kernel.model.errors import PeerError, VgdError
 from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
 
 Json = dict[str, Any]
+
+Operation = Callable[[tuple[StreamReader, StreamWriter]], Awaitable[None]]
+"""Takes over the connection of a server that has shown its certificate."""
 
 CONNECT_LIMIT_S = 3.0
 """The timeout for connecting and for the greeting."""
@@ -47,13 +51,19 @@ class Gate:
     """Serves other servers' connections on the event loop that opened it."""
 
     def __init__(
-        self, keys: Keys, replica: Replica, api_url: str, admit: Callable[[Json], Json]
+        self,
+        keys: Keys,
+        replica: Replica,
+        api_url: str,
+        admit: Callable[[Json], Json],
+        operations: Mapping[str, Operation],
     ) -> None:
         """``admit`` handles a join request, and is called in a thread."""
         self._keys = keys
         self._replica = replica
         self._api = urlsplit(api_url)
         self._admit = admit
+        self._operations = operations
         self._tasks = TaskSet("gate")
         self._listener: asyncio.Server | None = None
 
@@ -96,6 +106,8 @@ class Gate:
             api = await asyncio.open_connection(self._api.hostname, self._api.port)
             async with _closing(api[1]):
                 await _join_streams((reader, writer), api)
+        elif operation := self._operations.get(str(op)):
+            await operation((reader, writer))
         else:
             raise PeerError(f"Unknown operation {op!r}. Run the same version on all servers.")
 

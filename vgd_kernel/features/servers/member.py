@@ -17,7 +17,7 @@ import sqlite3
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from importlib.metadata import version
 from pathlib import Path
@@ -31,7 +31,7 @@ from vgd_kernel.features.servers.errors import NoMajorityError
 from vgd_kernel.features.servers.etcd import Etcd
 from vgd_kernel.features.servers.etcd_process import EtcdProcess
 from vgd_kernel.features.servers.file_sync import FileSync
-from vgd_kernel.features.servers.gate import Gate, fetch_snapshot
+from vgd_kernel.features.servers.gate import Gate, Operation, fetch_snapshot
 from vgd_kernel.features.servers.keys import Keys
 from vgd_kernel.features.servers.log import BATCH, HEAD
 from vgd_kernel.features.servers.membership import Address, Membership, own_folder
@@ -156,6 +156,7 @@ class MemberResources:
         addresses: Returns the addresses of its scheduler and its enrollment endpoint.
         schema: The newest store version that it supports.
         join_address: The public address of its enrollment endpoint, if that differs.
+        operations: Further operations of its gate, by name.
     """
 
     api: ServerPlace
@@ -164,6 +165,7 @@ class MemberResources:
     addresses: Callable[[], tuple[str, str]] = field(default=lambda: ("", ""))
     schema: int = len(MIGRATIONS)
     join_address: str = ""
+    operations: Mapping[str, Operation] = field(default_factory=dict)
 
 
 class Member:
@@ -204,7 +206,9 @@ class Member:
         ]
         self._resources = resources
         self._on_change = on_change
-        self._gate = Gate(self.keys, self._replica, resources.api.url, self._admit)
+        self._gate = Gate(
+            self.keys, self._replica, resources.api.url, self._admit, resources.operations
+        )
         self._version = version("visualgriddev")
         self._ready: Term | None = None
         self._errors: dict[str, str] = {}

@@ -5,10 +5,15 @@
 Deployments belong to another process, whose gateway cannot listen on the same port. So the gateway
 connects to a control port of the front, and each side reports its routes. The front forwards the
 requests that match the gateway's routes through a tunnel; its own routes always come first.
+
+A sender takes a 404 as final. So the front stores the gateway's routes, and answers them with 503
+whenever no gateway is connected, also after a restart.
 """
 
 import asyncio
 import contextlib
+import json
+import logging
 import secrets
 import time
 from collections.abc import AsyncIterator, Callable, Iterable, Sequence
@@ -32,12 +37,15 @@ from vgd_kernel.services.network.tunnel import (
     serve_tunnel,
     write_frame,
 )
+from vgd_kernel.system.files import write_private
 from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.tasks import wait_for_event
 from vgd_kernel.toolkit.net.http import AsgiApp
 
 START_S = 10.0
 """For this long, requests without a route wait for the first report of the gateway."""
+
+logger = logging.getLogger(__name__)
 
 
 def _claims(rows: Iterable[Sequence[Any]]) -> list[Claim]:
@@ -54,6 +62,22 @@ class Front:
         self._claims: list[Claim] = []
         self._tunnel: Tunnel | None = None
         self._reported = asyncio.Event()
+        self._file: Path | None = None
+
+    async def restore(self, state: Path) -> None:
+        """Load the last known routes from a state folder. Call it before the port opens."""
+        self._file = state / "forwarded-routes.json"
+        with contextlib.suppress(OSError, ValueError, TypeError):  # the next report replaces it
+            self._claims = _claims(json.loads(await asyncio.to_thread(self._file.read_bytes)))
+        self._server.routes.elsewhere = self._find
+
+    async def _save(self) -> None:
+        if self._file is None:
+            return
+        try:
+            await asyncio.to_thread(write_private, self._file, json.dumps(self._claims).encode())
+        except OSError as error:
+            logger.warning("Cannot save the routes of deployments for the next start: %s", error)
 
     @contextlib.asynccontextmanager
     async def open(self, folder: Path) -> AsyncIterator[None]:
@@ -71,7 +95,7 @@ class Front:
             try:
                 yield
             finally:
-                server.routes.elsewhere = server.routes.await_elsewhere = None
+                server.routes.await_elsewhere = None
                 self._reported.set()
 
     async def _follow(self, streams: Streams) -> None:
@@ -96,8 +120,10 @@ class Front:
                 if tunnel is None:
                     connect = partial(open_tunnel, LOOPBACK, frame["port"], frame["token"])
                     tunnel = self._tunnel = Tunnel(connect)
-                self._claims = _claims(frame["claims"])
+                before, self._claims = self._claims, _claims(frame["claims"])
                 self._reported.set()
+                if self._claims != before:
+                    await self._save()
         finally:  # the routes stay, so callers get a 503 until the gateway is back
             if tunnel is not None:
                 tunnel.close()
@@ -110,10 +136,12 @@ class Front:
         return None if any(claim.takes(scope) for claim in self._reserved) else self._forward
 
     async def _forward(self, scope: Any, receive: Receive, send: Send) -> None:
+        if self._tunnel is None and (await_gateway := self._server.routes.await_elsewhere):
+            await await_gateway()
         with contextlib.suppress(UnreachableError):
             if self._tunnel is not None:
                 return await self._tunnel.forward("", scope, receive, send)
-        return await refuse(scope, send, 503, "The server is restarting.")
+        return await refuse(scope, send, 503, "The server is starting, or waiting for a leader.")
 
 
 class FrontLink:

@@ -462,3 +462,14 @@ async def test_the_servers_password_tls_and_static_files_cover_deployments(machi
         async with http.ws_connect(url, ssl=tls, headers=ann) as connection:
             await connection.send_str("hi")
             assert await connection.receive_str() == "hi"
+
+
+async def test_a_route_that_its_worker_withdraws_answers_503(machine, monkeypatch):
+    monkeypatch.setattr(gateway, "WAIT_S", 0.01)
+    card = await machine.worker("a", embedded=True)
+    async with machine.server(card) as service:
+        url = await deploy(service, "hook", hook("/hook", "1"))
+        assert await machine.get(url) == "1"
+        shutting_down = {"replicas": {"hook": []}, "host": "127.0.0.1", "port": machine.port}
+        service.controller.on_routes(card.address, shutting_down)
+        assert (await machine.get(url), await machine.get("/other")) == (503, 404)

@@ -116,6 +116,7 @@ class Gateway:
         self._root = ""
         self._front: FrontLink | None = None
         self._declared: dict[str, list[Route]] = {}
+        self._confirmed: dict[str, set[Claim]] = {}  # served since the deployment last changed
         self._pending: dict[str, list[Route]] = {}  # admitted, but not stored yet
         self._workers: dict[str, _Worker] = {}
         self._table = RouteTable()
@@ -145,6 +146,7 @@ class Gateway:
 
     async def close(self) -> None:
         ports, self._ports = self._ports, None
+        self._changed.set()
         await self._tasks.close()
         if ports is not None:
             ports.close()
@@ -199,6 +201,7 @@ class Gateway:
         await self._settle()
 
     async def _read(self, name: str) -> None:
+        self._confirmed.pop(name, None)
         if name in self._catalog:
             revision = await self._revision(name, self._catalog.get(name).row.revision)
             self._declared[name] = await self._routes_of(revision)
@@ -334,11 +337,15 @@ class Gateway:
             and copy.id in worker.claims
             for copy in copies
         )
+        # A worker that shuts down withdraws its routes before it is known to be lost.
+        confirmed = self._confirmed.setdefault(name, set())
+        if is_reported:
+            confirmed.update(served)
         routes = [
             route
             for claim, route in declared.items()
             # a dashboard reports its path some time after the start
-            if claim in served or not is_reported or route.kind == "dashboard"
+            if claim in confirmed or not is_reported or route.kind == "dashboard"
         ]
         for claim, copy in served.items():
             if claim not in declared:
@@ -501,6 +508,21 @@ class Gateway:
         return text, ports.is_configured and not role
 
     # requests
+
+    @property
+    def app(self) -> AsgiApp:
+        """Serves the requests that another server forwards."""
+        return self._routes.app
+
+    async def watch_claims(self) -> AsyncIterator[list[Claim]]:
+        """Yield the routes to forward here, now and after each change, until the gateway closes."""
+        last = None
+        while self._ports is not None:
+            changed, claims = self._changed, self._table.claims()
+            if claims != last:
+                last = claims
+                yield claims
+            await changed.wait()
 
     def _find(self, scope: Any) -> AsgiApp | None:
         name = ""

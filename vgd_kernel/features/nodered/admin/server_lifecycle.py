@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Awaitable, Callable, Sequence
-from contextlib import AbstractAsyncContextManager
-from functools import partial
+from functools import cached_property, partial
 from importlib.metadata import version
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from vgd_kernel.features.nodered.admin.access import Access
@@ -111,13 +109,14 @@ class ServedRuntime:
             self._unmount()
             raise
 
-    def as_front(self, folder: Path) -> AbstractAsyncContextManager[None]:
-        """Return a context in which the deployments of a folder answer on this port, too."""
+    @cached_property
+    def front(self) -> Front:
+        """Lets the deployments of a folder answer on this port, too."""
         root = f"/{self._serve.admin_root.strip('/')}".rstrip("/")
         routes = (*ROUTES, METRICS, *(self._editor.routes if self._editor else ()))
         reserved = [Claim("http", route.method, root + route.url) for route in routes]
         reserved += [Claim("websocket", "", root + path) for path in ("/comms", SOCKET)]
-        return Front(self._server, reserved if self._serve.admin else []).open(folder)
+        return Front(self._server, reserved if self._serve.admin else [])
 
     def _check_exposure(self) -> None:
         if self._serve.is_guarded or is_loopback(self._host):

@@ -126,6 +126,7 @@ async def serve(arguments: argparse.Namespace, folder: ServedFolder) -> None:
     from vgd_kernel.model.registry import installed
     from vgd_kernel.services.javascript.v8 import address_space_problem
     from vgd_kernel.services.telemetry.metrics_port import metrics_port
+    from vgd_kernel.settings import state_folder
 
     file = Path(arguments.file) if arguments.file else None
     # Node-RED stores credentials there, regardless of the flows file's location.
@@ -155,14 +156,17 @@ async def serve(arguments: argparse.Namespace, folder: ServedFolder) -> None:
             "--no-admin."
         )
     sys.path.append(str(files.folder))  # flows may import modules from the folder
-    served = await open_runtime(settings, files, installed(), strict=arguments.strict, js=js)
+    state = state_folder(folder.settings, folder.path) if file is None else None
+    served = await open_runtime(
+        settings, files, installed(), strict=arguments.strict, js=js, server_state=state
+    )
     collector.begin(lambda: served.runtime.queued)
     supervisor = None
     if file is None:
         # The REST API follows the port in settings.js, but uiHost does not open it to the network.
         token = None if admin.admin_token is None else admin.admin_token.get_secret_value()
         supervisor = asyncio.create_task(
-            folder.run_platform(settings.network.http_port, token, served.as_front(folder.path))
+            folder.run_platform(settings.network.http_port, token, served.front.open(folder.path))
         )
     try:
         async with metrics_port(

@@ -164,7 +164,7 @@ class GroupPlatformManager(PlatformManager):
         require_extra()
         from vgd_kernel.features.servers.extension.leadership import GroupRunner
 
-        return GroupRunner(self._settings(), self._folder, self._place, self._make)
+        return GroupRunner(self._settings(), self._root, self._folder, self._place, self._make)
 
     def _run_group(self, group: GroupRunner) -> None:
         async def until_removed() -> None:

@@ -20,6 +20,8 @@ from vgd_server.forwarding import ELECTION_POLL_S, ELECTION_WAIT_S, ElsewhereErr
 from vgd_kernel.app import Platform
 from vgd_kernel.feature import parts
 from vgd_kernel.features.deployments.control.worker_discovery import OnCards
+from vgd_kernel.features.deployments.gateway.ports import Ports
+from vgd_kernel.features.deployments.gateway.service import Gateway
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.servers.campaign import Leader
 from vgd_kernel.features.servers.gate import Tunnel
@@ -27,16 +29,25 @@ from vgd_kernel.features.servers.member import Member, MemberResources
 from vgd_kernel.features.servers.membership import SCHEDULER, Address, Membership
 from vgd_kernel.features.servers.records import AuthorityRecords, SecretRecords
 from vgd_kernel.features.servers.term import TIMEOUT_LEASES, NoTerm, Term
+from vgd_kernel.features.servers.webhooks import WebhookRelay, gate_operations
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.dask_import import import_distributed
+from vgd_kernel.services.network.port_holders import PortHolders
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.security.identity import KEY
 from vgd_kernel.services.server_discovery import ServerPlace
-from vgd_kernel.settings import Settings, identity_folder, secrets_folder, security_folder
+from vgd_kernel.settings import (
+    Settings,
+    identity_folder,
+    ports_folder,
+    secrets_folder,
+    security_folder,
+)
 from vgd_kernel.system.clock import boot_clock
 from vgd_kernel.system.files import write_private
+from vgd_kernel.system.tasks import cancel_and_wait
 
 logger = logging.getLogger("vgd_server.leading")  # logging configurations name it
 
@@ -49,7 +60,12 @@ class GroupRunner:
     """
 
     def __init__(
-        self, settings: Settings, state: Path, place: ServerPlace, make: Callable[..., Platform]
+        self,
+        settings: Settings,
+        root: Path,
+        state: Path,
+        place: ServerPlace,
+        make: Callable[..., Platform],
     ) -> None:
         """``place`` is the REST API; ``make`` opens a platform for a cluster and sequencer."""
         self._settings = settings
@@ -66,6 +82,7 @@ class GroupRunner:
             AuthorityRecords(authority, identity_folder(settings), membership.name),
             self._own_addresses,
             join_address=settings.cluster.join_address,
+            operations=gate_operations(self._gateway),
         )
         self.member = Member(
             state, settings.store, resources, lambda: loop.call_soon_threadsafe(self._changed.set)
@@ -74,6 +91,14 @@ class GroupRunner:
         self._term: Term | None = None
         self._standby: Platform | None = None
         self._leader_route: tuple[Leader, Tunnel, ServerPlace] | None = None
+        holders = PortHolders(ports_folder(settings))
+        self._ports = Ports(settings.network, state, root, holders, is_space=False)
+        self._relay: asyncio.Task[None] | None = None
+
+    def _gateway(self) -> Gateway | None:
+        if self.platform is None or not self.is_leading:
+            return None
+        return self.platform[Deployments].gateway
 
     @property
     def is_leading(self) -> bool:
@@ -163,6 +188,7 @@ class GroupRunner:
             async with self._lock:
                 await self._stop_platforms()
         finally:
+            await cancel_and_wait(self._relay)
             if self._leader_route is not None:
                 await self._leader_route[1].close()
             await self.member.close()
@@ -172,10 +198,14 @@ class GroupRunner:
         if self._leader_route is not None and self._leader_route[0] != leader:
             tunnel, self._leader_route = self._leader_route[1], None
             await tunnel.close()
+            await cancel_and_wait(self._relay)
         if self._leader_route is None and leader is not None:
             tunnel, url = Tunnel(self.member.keys, leader.address), urlsplit(leader.api.url)
             here = f"{url.scheme}://127.0.0.1:{await tunnel.open()}{url.path}"
             self._leader_route = leader, tunnel, ServerPlace(here, leader.api.token)
+            context = self.member.keys.context(listens=False)
+            relay = WebhookRelay(self._ports, leader.address, context)
+            self._relay = asyncio.create_task(relay.run())
 
     async def _settle(self) -> None:
         term = self.member.term
