@@ -143,6 +143,7 @@ async def test_upgrades_outlast_restarts_until_a_manual_upgrade(site, tmp_path):
 
 
 HOST, ENDPOINT = (WORKER.replace("worker.py", name) for name in ("host.py", "endpoint.py"))
+NODE = "vgd_kernel/nodes/common/inject.py"
 DEFECTS = {
     "import": (WORKER, "import absent", "No module named 'absent'"),
     "crash": (
@@ -152,6 +153,7 @@ DEFECTS = {
     ),
     "hang": (WORKER, "time.sleep(9999)", "it did not finish starting"),
     "alone": (WORKER, "PROTOCOL = 99", "it is not connected to the server"),
+    "node": (NODE, "import absent", 'The new version is broken: flow "count" does not work'),
     "flows": (
         HOST,
         "async def fail(*_):\n    raise FlowError('A defect.')\nFlowHost._launch = fail",
@@ -178,6 +180,8 @@ async def test_a_power_cut_or_a_cancellation_ends_the_trial(site):
         await site.enroll("--metered")
         await site.upgrade("9.1", soak_s=3600)
         await site.await_flow("9.1")
+        samples = await site.server.platform.collector.samples()
+        assert [s.labels for s in samples if s.name == "vgd_flow_upgrading"] == [{"flow": "count"}]
         await site.cut_power()
         assert f"failed, rolled-back {OLD}: The device lost power" in await site.result()
 

@@ -79,6 +79,7 @@ def test_promtool_fires_and_resolves_the_built_in_alerts_at_the_same_moments(tmp
         *(("vgd_flow_wanted", flow, during(1, 1)) for flow in (plant, blind, down)),
         *(("vgd_flow_up", flow, during(int(flow != down), 1)) for flow in (plant, blind, down)),
         ("vgd_copy_counted_seconds", plant, [s % 7 if s < 40 else s for s in range(STEPS)]),
+        ("vgd_flow_upgrading", plant, during(1, None, first=1, last=3)),
         ("vgd_copy_counted_seconds", blind, during(None, 1)),
         ("vgd_copy_counted_seconds", down, during(None, 1)),
         ("vgd_flow_inputs_total", plant, summed(during(100, 100))),
@@ -281,3 +282,16 @@ def test_a_file_of_ones_own_replaces_rules_and_loses_only_the_bad_ones(tmp_path,
 def test_what_is_no_rule_file_is_refused(data, refusal):
     with pytest.raises(FlowError, match=refusal):
         read_rules(data, "own.yaml")
+
+
+def test_the_restarts_of_an_upgrade_fire_no_alert():
+    ages = [*range(100, 111), 3, 2, *range(STEPS)]
+    series = [
+        ("vgd_copy_counted_seconds", {"flow": "crashing"}, ages),
+        ("vgd_copy_counted_seconds", {"flow": "upgraded"}, ages),
+        ("vgd_flow_upgrading", {"flow": "upgraded"}, during(1, None, last=13)),
+    ]
+    book = AlertState()
+    book.use(read_rule_file(BUILTIN)[0])
+    alerts = [alert for snapshot in snapshots(series) for alert in book.observe(snapshot)]
+    assert {alert.labels["flow"] for alert in alerts} == {"crashing"}

@@ -50,3 +50,15 @@ def test_a_version_passes_after_the_soak_time(report_at, second):
 )
 def test_a_version_fails_with_the_cause(report_at, cause):
     assert cause in verdict(report_at)[1]
+
+
+@pytest.mark.parametrize(
+    ("node", "expected"),
+    [
+        ("n", (0, 'The new version is broken: flow "pump" does not work. It failed to load.')),
+        ("broken-before", (10, "")),
+    ],
+)
+def test_a_node_that_no_longer_loads_fails_the_trial_at_once(node, expected):
+    faults = {"flows": {"pump": {node: "It failed to load."}}, "invalid": {"pump": [node]}}
+    assert verdict(lambda second: report(second, **faults)) == expected

@@ -16,5 +16,6 @@ rollback restores no data: the previous release must be able to open what a work
 from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
-    requires=("audit", "deployments", "devices", "environments"), routes=("/upgrades",)
+    requires=("audit", "deployments", "devices", "environments", "monitoring"),
+    routes=("/upgrades",),
 )

@@ -13,6 +13,7 @@ from pydantic import Base64Bytes, BaseModel, ConfigDict, Field
 from vgd_kernel.features.deployments.control.placement_events import Restart
 from vgd_kernel.features.deployments.errors import UnknownWorkerError
 from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.features.deployments.replicas import deployment_of
 from vgd_kernel.features.deployments.rollouts.waves import SHARES, Waves
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.devices.service import Devices
@@ -25,6 +26,7 @@ from vgd_kernel.features.upgrades.release import Release, from_index, from_wheel
 from vgd_kernel.features.upgrades.store import HISTORY, UpgradeTable
 from vgd_kernel.model.errors import FlowError, VgdError, WorkerLostError
 from vgd_kernel.services.cluster.card import describe_labels
+from vgd_kernel.services.telemetry.snapshot import Sample
 from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
 
 Json = dict[str, Any]
@@ -254,6 +256,14 @@ class Upgrades:
 
     def is_running(self) -> bool:
         return any(driver.upgrade.state == "running" for driver in self._drivers)
+
+    def samples(self) -> list[Sample]:
+        """Return a sample for each deployment that an upgrade is restarting."""
+        flows: set[str] = set()
+        for driver in self._drivers:
+            for name in driver.upgrade.named("verifying"):
+                flows.update(map(deployment_of, driver.upgrade.devices[name].flows or ()))
+        return [Sample("vgd_flow_upgrading", {"flow": flow}, 1) for flow in sorted(flows)]
 
     def all(self) -> list[Json]:
         """Return the latest upgrades, newest first."""

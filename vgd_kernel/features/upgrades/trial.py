@@ -20,6 +20,7 @@ class Report(msgspec.Struct, frozen=True):
         is_canceled: Whether the administrator has canceled the upgrade.
         flows: The faults of each running flow, by node.
         expected: The flows that the server still wants here, each with what it knows about it.
+        invalid: The faulty nodes of each flow that this version cannot load, so they never recover.
     """
 
     number: int
@@ -27,6 +28,16 @@ class Report(msgspec.Struct, frozen=True):
     is_canceled: bool = False
     flows: dict[str, dict[str, str]] = {}
     expected: dict[str, str] = {}
+    invalid: dict[str, list[str]] = {}
+
+
+def permanent_problem_in(report: Report, trial: Trial) -> str:
+    """Return a regression that waiting cannot fix, or an empty string."""
+    for name, failed_before in trial.flows.items():
+        for node in report.invalid.get(name, ()):
+            if node not in failed_before:
+                return f'flow "{name}" does not work. {report.flows[name][node]}'.rstrip(". ")
+    return ""
 
 
 def problem_in(report: Report, trial: Trial) -> str:
@@ -64,6 +75,9 @@ class TrialMonitor:
         trial = self._trial
         if report is not None and report.is_canceled:
             self.failure = "The upgrade was canceled."
+            return
+        if report is not None and (problem := permanent_problem_in(report, trial)):
+            self.failure = f"The new version is broken: {problem}."
             return
         if report is not None and report != self._last:
             self._last, self._reported_s, self._problem = (

@@ -204,8 +204,12 @@ class Upgrader:
             flow["name"]: {fault["node"]: fault["text"] for fault in flow["faults"]}
             for flow in self._host.hosted()
         }
+        invalid = {
+            name: [node for node in self._host.get(name).invalid_nodes() if node in faults]
+            for name, faults in flows.items()
+        }
         is_connected = self._endpoint.connected and self._expected is not None
-        return Report(number, is_connected, self._is_canceled, flows, self._expected or {})
+        return Report(number, is_connected, self._is_canceled, flows, self._expected or {}, invalid)
 
     async def answer(self, request: Json) -> Any:
         id, step = msgspec.convert(request["upgrade"], UpgradeId), request["step"]

@@ -226,6 +226,11 @@ class HostedFlow:
         faults.sort(key=lambda fault: fault.kind == "starting")
         return [fault.to_json() for fault in faults[:MAX_FAULTS]]
 
+    def invalid_nodes(self) -> list[str]:
+        """Return the IDs of the nodes that this run has skipped and will not try again."""
+        skipped = (fault.node for fault in self.run.faults() if fault.kind == "left-out")
+        return [id for id in skipped if self.run.plan_of(id) is None]
+
     def hold(self, *, on: bool) -> None:
         """Pause or resume the run, without overriding a pause by a user."""
         if on and not self.run.debugger.paused:

@@ -15,8 +15,11 @@ groups:
             requires (`vgd ps --workers`). If it has failed, read `vgd logs {{ $labels.flow }}`,
             then deploy a fixed revision or roll back to the last good one.
 
+      # An upgrade restarts flows on purpose. Its last restart leaves the window a little later.
       - alert: VgdFlowRestarting
-        expr: max by (flow) (resets(vgd_copy_counted_seconds[10m])) >= 3
+        expr: >-
+          max by (flow) (resets(vgd_copy_counted_seconds[10m])) >= 3
+          unless on (flow) max_over_time(vgd_flow_upgrading[11m])
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.flow }} was restarted {{ $value }} times in 10 minutes."
