@@ -418,3 +418,16 @@ async def test_a_sender_takes_its_lane_back_from_a_clone(exchanges, sink):
     wire.send({"payload": "meanwhile"})
     original.links[exchanges.peer(b)].reopen()
     await until(lambda: "meanwhile" in taken.got)
+
+
+async def test_rejections_are_no_error_until_a_server_is_connected(exchanges, monkeypatch):
+    attempts, errors, redial = [], [], link.redial
+    monkeypatch.setattr(link, "REFUSED_S", 0.001)
+    monkeypatch.setattr(link, "redial", lambda *arguments: attempts.append(redial(*arguments)))
+    rebooted, b = exchanges("rebooted", known=False), exchanges()
+    rebooted.has_server = False
+    rebooted.connect("w", [exchanges.peer(b)], refused=errors.append).send({"payload": 1})
+    await until(lambda: len(attempts) > 2 * link.REPORT_AT_REFUSALS)
+    assert errors == []
+    rebooted.has_server = True
+    await until(lambda: errors)

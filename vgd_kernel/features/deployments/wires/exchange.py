@@ -74,6 +74,7 @@ class Exchange:
         backlogs: The logs whose wires no longer run in this process.
         uplink: The name of this worker's pace if it only dials out.
         relay_port: The loopback port for traffic that the server relays; 0 without `use_relay`.
+        has_server: False while no server is connected, so that rejections are to be expected.
     """
 
     def __init__(
@@ -109,6 +110,7 @@ class Exchange:
         max_bytes = int(self._bounds.message_bytes * FRAME_OVERHEAD) + self._bounds.group_bytes
         self._bind = partial(listen, self._context, keys, max_bytes=max_bytes)
         self.is_closed = False
+        self.has_server = True
         self._close_after_s = 0.0
         self.uplink, self.relay_port = "", 0
         self._open_relay: OpenDetour | None = None
@@ -287,6 +289,7 @@ class Exchange:
             link = PeerLink(
                 self._context, self._keys, peer, self._answered, unused,
                 partial(self._detour, peer), tries_direct=is_worth_dialing(peer, own),
+                has_server=lambda: self.has_server,
             )  # fmt: skip
             self._links[peer] = link
         return link

@@ -148,6 +148,7 @@ class PeerLink:
         open_detour: OpenDetour = lambda key: None,
         *,
         tries_direct: bool = True,
+        has_server: Callable[[], bool],
     ) -> None:
         """Start connecting.
 
@@ -157,9 +158,11 @@ class PeerLink:
             unused: Called when the last lane has left.
             open_detour: Called when the direct connection is down.
             tries_direct: False to use only a detour.
+            has_server: Returns whether a server is connected to this worker.
         """
         self.is_to_self = peer.public_key == keys.public
         self._peer = peer
+        self._has_server = has_server
         self._answered = answered
         self._unused = unused
         self._open_detour = open_detour
@@ -254,6 +257,10 @@ class PeerLink:
                 lane.dispatch(Connected())
 
     def _refused(self, reason: str) -> None:
+        if not self._has_server():
+            # The server withdraws the key of a worker that is away, until that has rejoined.
+            self._refusals = 0
+            return
         self._refusals += 1
         if self._refusals == REPORT_AT_REFUSALS:
             logger.error("The worker at %s rejected the connection: %s", self._peer.address, reason)

@@ -201,11 +201,14 @@ def authenticator(context: zmq.Context[zmq.Socket[bytes]], authorize: Authorize)
     from zmq.utils import z85
 
     refused: deque[list[bytes]] = deque(maxlen=100)  # warn once per key
+    admitted: set[tuple[bytes, ...]] = set()  # a worker that restarts is rejected until it rejoins
 
     def authenticate(frames: list[bytes]) -> None:
         version, request, _, address, _, mechanism, *credentials = frames
         name = authorize(z85.encode(credentials[0])) if mechanism == b"CURVE" else None
-        if name is None and credentials not in refused:
+        if name is not None:
+            admitted.add(tuple(credentials))
+        elif tuple(credentials) not in admitted and credentials not in refused:
             refused.append(credentials)
             logger.warning(
                 "Rejected a peer at %s: its key does not belong to a worker of this cluster",

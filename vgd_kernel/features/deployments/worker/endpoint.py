@@ -160,6 +160,10 @@ class Endpoint:
         """Whether a server is connected."""
         return bool(self._channels)
 
+    def _on_channels_changed(self) -> None:
+        if self._host.exchange is not None:
+            self._host.exchange.has_server = self.connected
+
     def expel(self, reason: str) -> None:
         """Make this worker exit with an error."""
         self.expulsion = reason
@@ -218,6 +222,7 @@ class Endpoint:
             await serve_tunnel((reader, writer), http.find if http else lambda replica: None)
             return
         self._channels.add(channel)
+        self._on_channels_changed()
         self._lease.duration_s = lease_s(pace)
         self._lease.connected()
         self._lease_holder = channel
@@ -239,6 +244,7 @@ class Endpoint:
                     self._tasks.spawn(self._answer(channel, request))
         finally:
             self._channels.discard(channel)
+            self._on_channels_changed()
             if not self._leaders.leave(channel) and self._lease_holder is channel and is_released:
                 self._lease.closed()
             self._host.leave(channel)

@@ -390,6 +390,7 @@ def _open_exchange(options: WorkerOptions, authorize: Authorize) -> Exchange:
     file = None if options.home is None else options.home.folder / "clean-stop"
     exchange = Exchange(keys, options.host, authorize, folder, port=port, clean_stop_file=file)
     exchange.uplink = options.fixed_pace
+    exchange.has_server = False  # saved flows resume before a server connects
     if options.wire_logs is None:
         weakref.finalize(exchange, shutil.rmtree, folder, ignore_errors=True)
     return exchange
