@@ -242,3 +242,15 @@ async def test_the_server_relays_tables_that_appear_later_and_reports_a_mismatch
     flow = [TAB, node("n", "table", key="meter")]
     await fleet.service.put("meters", flow, placement=Placement(labels={"role": "meter"}))
     await until(lambda: "are not merged" in fleet.service.describe("meters")["reason"])
+
+
+async def test_a_waiting_flow_names_its_offline_device_until_that_is_removed(fleet):
+    def reason():
+        return fleet.service.describe("meter")["reason"]
+
+    await fleet.deploy("meter", "meter")
+    await fleet.runs("a", "meter")
+    await fleet.halt("a")
+    await until(lambda: reason().startswith("device a has been offline since 2"))
+    await fleet.devices.remove("a", force=True)
+    assert reason().startswith("no workers are available")

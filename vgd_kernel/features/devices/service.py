@@ -20,10 +20,11 @@ from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.uplink.heartbeat_intervals import PACES, STANDARD
 from vgd_kernel.features.devices.record import REMEDY, DeviceRecord, is_standalone, shares_identity
 from vgd_kernel.model.errors import PeerError, PlatformError, VgdError, WorkerLostError
-from vgd_kernel.services.cluster.card import RESTART, WORKER_LOG, WorkerCard
+from vgd_kernel.services.cluster.card import RESTART, WORKER_LOG, WorkerCard, describe_labels
 from vgd_kernel.services.telemetry.snapshot import Snapshot
 from vgd_kernel.system.sqlite import Database
 from vgd_kernel.system.tasks import TaskSet, awake_timeout, cancel_and_wait
+from vgd_kernel.toolkit.units.times import local_time
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.authority import Authority
@@ -93,6 +94,7 @@ class Devices:
         self._tasks = TaskSet("devices")
         self._authority = controller.trust.authority if controller.trust else None
         controller.screen, controller.labeled = self._screen, self._labeled
+        controller.machine.why_offline = self._why_offline
         if self._authority is not None:
             self._authority.known_names = lambda: tuple(self._records)
 
@@ -148,6 +150,23 @@ class Devices:
     def _labeled(self, card: WorkerCard) -> WorkerCard:
         record = self._records.get(card.name)
         return record.labeled(card) if record else card
+
+    def _why_offline(self, labels: Mapping[str, str]) -> str:
+        """Name the offline device with these labels that was seen last; empty without one."""
+        records = [
+            record
+            for name, record in self._records.items()
+            if record.is_permanent
+            and record.labeled(record.card).matches(labels)
+            and name not in self._controller.machine.rejected
+        ]
+        if not records:
+            return ""
+        last = max(records, key=lambda record: record.last_seen)
+        return (
+            f"device {last.card.name} has been offline since {local_time(last.last_seen)}. "
+            f"It starts when that device or another worker with {describe_labels(labels)} connects"
+        )
 
     def _describe(self, record: DeviceRecord) -> Json:
         card, is_online = record.card, record.card.name in self._links
@@ -376,6 +395,7 @@ class Devices:
         async with self._saving:
             await self._write({name: None})
             self._drop(name)
+        await self._controller.post(Retire(name)).wait()  # waiting flows no longer name it
         return {"name": name, "revoked": authority is not None}
 
     def _drop(self, name: str) -> None:

@@ -171,6 +171,13 @@ class Overdue:
 
 
 @dataclass(frozen=True, slots=True)
+class Spread:
+    """Even out the embedded workers after a failover; ignored if one has joined or left since."""
+
+    own_changes: int
+
+
+@dataclass(frozen=True, slots=True)
 class Expired:
     """Single-instance replicas no longer run on an unreachable worker.
 
@@ -276,6 +283,7 @@ ClusterEvent = (
     | Busy
     | Release
     | Overdue
+    | Spread
     | Expired
     | Started
     | Reported

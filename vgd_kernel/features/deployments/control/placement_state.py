@@ -25,7 +25,8 @@ Each replica (see `vgd_kernel.features.deployments.replicas`) is in one phase:
 A replica's epoch grows with every start, so that an earlier run is recognized as stale and stopped.
 `Place` is persisted before `StartOn`, because effects are executed in order.
 `deployments.planner` chooses the workers. A replica on a draining worker keeps running there until
-another one fits.
+another one fits. Replicas that a failover has crowded onto some of the embedded workers are
+spread when the others are back.
 
 A `Lost` event says whether the worker's process has exited. If that is unknown, a partition's only
 replica starts elsewhere after the worker's lease expires (see `deployments.lease`), so that it
@@ -41,7 +42,7 @@ always pinned.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -78,12 +79,14 @@ from vgd_kernel.features.deployments.control.placement_events import (
     SetDesiredState,
     Settled,
     Show,
+    Spread,
     Started,
     StartOn,
     StopOn,
     UpdateFailed,
 )
 from vgd_kernel.features.deployments.control.placement_rules import (
+    LAST_RESORT_LOAD,
     OFFLINE,
     STOPS_LATER,
     awaits_image,
@@ -116,6 +119,9 @@ LOSSES_WITHIN_S = 60.0
 OWN_WORKER_S = 60.0
 """How long a replica waits for a missing embedded worker before it uses another machine."""
 
+SPREAD_AFTER_S = 30.0
+"""How long the embedded workers must stay up before replicas move back to them."""
+
 
 class PlacementMachine:
     """Turns cluster events into effects.
@@ -124,6 +130,7 @@ class PlacementMachine:
         workers: Workers with an open link, by address.
         rejected: Workers that are present but unusable, by name.
         busy: Why running workers are not responding, by address.
+        why_offline: Given labels that no connected worker has, names a device that has them.
     """
 
     def __init__(self, *, own_workers: int = 0) -> None:
@@ -142,6 +149,8 @@ class PlacementMachine:
         self._pinning = OfflinePolicy()
         self._addresses: dict[str, list[str]] = {}  # by worker name, oldest first
         self._short_of_resources: set[str] = set()  # IDs of instances
+        self._displaced: set[str] = set()  # IDs of replicas that had to take any worker that was up
+        self.why_offline: Callable[[Mapping[str, str]], str] = lambda labels: ""
 
     def copy(self, id: str) -> Copy | None:
         item = self.items.get(deployment_of(id))
@@ -283,6 +292,39 @@ class PlacementMachine:
             return []
         return [*self._unassign(copy), *self._start(item, copy, place)]
 
+    def _own_loads(self) -> dict[str, int]:
+        """Count the replicas on each embedded worker that is not draining, busy or isolating."""
+        return {
+            worker.id: worker.load
+            for worker in self._candidates([])
+            if worker.is_own and not worker.leaving and worker.load < LAST_RESORT_LOAD
+        }
+
+    def _spread(self, event: Spread) -> Iterator[Effect]:
+        """Move displaced replicas between embedded workers, which share their files."""
+        if event.own_changes != self._own_changes:
+            return
+        copies = list(filter(None, map(self.copy, sorted(self._displaced))))
+        if self.busy or any(copy.phase == "starting" for copy in copies):
+            yield Remind(SPREAD_AFTER_S, event)
+            return
+        loads = self._own_loads()
+        for copy in copies:
+            item, source = self.items[deployment_of(copy.id)], copy.address
+            if source not in loads or any(each.is_shifted for each in item.planned):
+                continue  # a restart would distort the comparison with a canary
+            target = min(loads, key=loads.__getitem__)
+            if loads[source] - loads[target] < 2:
+                continue
+            if effects := self._restart(Restart(copy.id, target)):
+                loads[source] -= 1
+                loads[target] += 1
+                note = f"moving to {self.workers[target].name}, which is available again"
+                yield Show(item.name, item.about(copy, note))
+                yield from effects
+        if len(loads) >= self._own_workers:
+            self._displaced.clear()
+
     def _place_waiting(self) -> list[Effect]:
         """Place all replicas that are unplaced or on a draining worker."""
         waiting = [
@@ -360,6 +402,9 @@ class PlacementMachine:
                 yield from self._wait(item, copy, WORKERS_START)
 
     def _wait(self, item: ReplicaSet, copy: Copy, reason: str) -> Iterator[Effect]:
+        labels = copy.part.placement.labels if copy.part else {}
+        if labels and not any(card.matches(labels) for card in self.workers.values()):
+            reason = self.why_offline(labels) or reason
         reason += why_refused(copy, self.rejected)
         if (copy.phase, copy.reason) != ("waiting", reason):
             copy.phase, copy.reason = "waiting", reason
@@ -460,7 +505,7 @@ class PlacementMachine:
             case Forget(name):
                 return self._forget(name)
             case Retire():
-                return list(self._retire(event))
+                return [*self._retire(event), *self._place_waiting()]
             case Settled(away, last):
                 self._settled = True
                 groups = [e for item in self.items.values() for e in self._sync_group(item)]
@@ -474,6 +519,8 @@ class PlacementMachine:
             case Overdue(own_changes):
                 self._overdue_at = max(self._overdue_at, own_changes)
                 return self._place_waiting()
+            case Spread():
+                return list(self._spread(event))
             case Expired():
                 return self._expire(event)
             case Joined() | Relabeled() | Rejected() | Lost() | Busy() | Drain():
@@ -535,6 +582,7 @@ class PlacementMachine:
         copies = item.copies.values() if item is not None else ()
         for copy in copies:
             self._pinning.forget(copy.id)
+            self._displaced.discard(copy.id)
             self._suspects.forget(copy.id)
         return [*self._stop(copies), *self._use_freed()]
 
@@ -545,6 +593,7 @@ class PlacementMachine:
         self.items[event.name] = item
         if event.wanted:
             for copy in item.wanted():
+                self._displaced.add(copy.id)
                 copy.phase = "settling"
                 copy.reason = (
                     "the server has just started and is looking for the worker that ran it"
@@ -617,7 +666,12 @@ class PlacementMachine:
         for copy in copies:
             if copy.phase == "missing" and self._pinning.is_home(copy, card):
                 effects += self._restart_pinned(copy, card)
-        return [*effects, *self._resend_orders(copies, card), *self._place_waiting()]
+        effects += [*self._resend_orders(copies, card), *self._place_waiting()]
+        if is_new and card.embedded and self._displaced:
+            loads = self._own_loads().values()
+            if loads and max(loads) - min(loads) > 1:
+                effects.append(Remind(SPREAD_AFTER_S, Spread(self._own_changes)))
+        return effects
 
     def _leave(self, address: str) -> Iterator[Effect]:
         """Forget a worker's previous process; the new one reports which replicas it runs."""
@@ -644,6 +698,7 @@ class PlacementMachine:
         ):
             return [StopOn(card.address, id, epoch)]
         item = self.items[deployment_of(id)]
+        self._displaced.discard(id)
         copy.phase, copy.reason, copy.address = "running", "", card.address
         copy.preparing, copy.progress = None, ""
         copy.runs = copy.ordered = int(hosted["revision"])
@@ -675,6 +730,7 @@ class PlacementMachine:
             return []
         card, copies = self._drop_worker(event.address)
         ids = [copy.id for copy in copies]
+        self._displaced.update(ids)
         pinned = [c.id for c in copies if self._pinning.awaits_home(c, ended=event.ended)]
         effects = list(self._clear_failed(event, ids))
         verdict = self._suspects.judge(event, ids, may_split=not pinned)
