@@ -281,3 +281,21 @@ async def test_guests_use_config_nodes_of_the_core(palette):
     ]
     async with palette.run(entries) as flow:
         assert payloads(await flow.ask("facts")) == [[False, "me", "ann"]]  # one connection for all
+
+
+async def test_a_type_that_is_registered_late_runs(palette):
+    script = """module.exports = RED => setTimeout(() => {
+      RED.nodes.registerType("late", function (config) {
+        RED.nodes.createNode(this, config);
+        this.on("input", () => this.send({ payload: config.zoom }));
+      });
+    }, 100);"""
+    form = """<script type="text/html" data-template-name="late"></script>
+    <script>$.get("is-there", answer => {
+      if (answer === "true")
+        RED.nodes.registerType("late",
+          { defaults: { zoom: { value: ":)" } }, inputs: 1, outputs: 1 });
+    });</script>"""
+    palette.add("late", script, form)
+    async with palette.run([{"id": "n", "type": "late", "zoom": "4", "wires": [["out"]]}]) as flow:
+        assert payloads(await flow.ask("n")) == ["4"]

@@ -221,6 +221,38 @@ function runScripts(scripts, translate) {
   return { definitions, errors, translate, typed, world };
 }
 
+/** Yield each `registerType` call in a script that names its type, as the type and the code. */
+function* registrations(code, isWanted) {
+  for (const match of code.matchAll(/RED\.nodes\.registerType\(\s*(["'])(.+?)\1/g)) {
+    if (!isWanted(match[2])) continue;
+    // The call ends at the first parenthesis with which it compiles.
+    for (let end = match.index; (end = code.indexOf(')', end) + 1); ) {
+      const call = code.slice(match.index, end);
+      try {
+        vm.compileFunction(call);
+      } catch {
+        continue;
+      }
+      yield [match[2], call];
+      break;
+    }
+  }
+}
+
+/** Register the types that a form would register later, after a timer or a request. */
+function registerLateTypes(page, { forms, scripts }, runtimeCode) {
+  const isLate = type =>
+    forms.has(type) && !page.definitions.has(type) && runtimeCode.includes(type);
+  for (const { code } of scripts)
+    for (const [type, call] of registrations(code, isLate)) {
+      try {
+        run(page.world, call);
+      } catch (error) {
+        page.errors.push(`${type}: ${error?.message}`);
+      }
+    }
+}
+
 function describeSubflows(set) {
   const page = runScripts([], translator(set));
   const script = path.join(folder, sets[set]);
@@ -243,6 +275,7 @@ function describeSet(set) {
     const bare = runScripts(own, page.translate);
     if (bare.definitions.size > page.definitions.size) page = bare;
   }
+  if (!page.errors.length) registerLateTypes(page, { forms, scripts }, read(folder, sets[set]));
   problems.push(...page.errors.map(error => `${path.basename(html)}: ${error}`));
   // A form whose script failed still shows that the type exists.
   for (const type of page.errors.length ? forms.keys() : []) {

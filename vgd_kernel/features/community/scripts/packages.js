@@ -3,11 +3,16 @@
 const fs = require('node:fs');
 const { createRequire } = require('node:module');
 const path = require('node:path');
+const { setTimeout: sleep } = require('node:timers/promises');
 const border = require('../../../services/nodejs/scripts/border');
 const blame = require('./blame');
 
 const KEY = /^[@a-z][\w/:-]*(\.[\w-]+)+$/i;
 const COMPILED = /\.node\b|bindings file|native build|NODE_MODULE_VERSION|node-gyp/;
+
+/** How long after loading a package may still register a type. Node-RED waits without a limit. */
+const LATE_TYPE_MS = 3000;
+const POLL_MS = 20;
 
 /** A package may return a promise when it is loaded; one that never settles holds up no other. */
 function within(limitS, loading) {
@@ -55,12 +60,30 @@ module.exports = (fromRuntime, loadS) => {
   files.getModuleFiles = name =>
     scripts.has(name) ? { [name]: singleScript(name, scripts.get(name)) } : getModuleFiles(name);
 
+  // Node-RED finds all packages before it loads one, so `RED.require` works in any order.
+  const folders = new Map();
+  const externalModules = fromRuntime('@node-red/registry/lib/externalModules');
+  const requireExternal = externalModules.require;
+  externalModules.require = name =>
+    folders.has(name) ? require(folders.get(name)) : requireExternal(name);
+
+  const errorOf = (name, set) => errors.get(name) ?? getFullNodeInfo(`${name}/${set}`)?.err;
+
+  /** Wait for the types that packages register from a timer or a callback. */
+  async function awaitLateTypes(entries, names) {
+    const isLate = ({ type, _vgd }) =>
+      names.includes(_vgd?.package) && !registry.get(type) && !errorOf(_vgd.package, _vgd.set);
+    for (let ms = 0; ms < LATE_TYPE_MS && entries.some(isLate); ms += POLL_MS) await sleep(POLL_MS);
+  }
+
   /** `sources`: folders or single scripts, by the names of their packages. */
   async function load(sources, entries, settings) {
     if (!i18n.catalog('node-red'))
       await i18n.registerMessageCatalog('node-red', path.join(nodes, 'locales'), 'messages.json');
     for (const { id, _vgd } of entries)
       if (_vgd) namespaces.set(id, _vgd.set ? `${_vgd.package}/${_vgd.set}` : _vgd.package);
+    const added = Object.keys(sources).filter(name => !manifests.has(name));
+    for (const name of added) folders.set(name, sources[name]);
     for (const [name, source] of Object.entries(sources)) {
       if (manifests.has(name)) continue;
       try {
@@ -76,6 +99,7 @@ module.exports = (fromRuntime, loadS) => {
       if ((failed || errors.has(name)) && !entries.some(({ _vgd }) => _vgd?.package === name))
         border.notify('log', '', 'warn', whyNot(name, failed?.name));
     }
+    await awaitLateTypes(entries, added);
   }
 
   /** Translate a status whose text is a message key, as Node-RED's editor does. */
@@ -110,7 +134,7 @@ module.exports = (fromRuntime, loadS) => {
   }
 
   function whyNot(name, set, type) {
-    const error = errors.get(name) ?? getFullNodeInfo(`${name}/${set}`)?.err;
+    const error = errorOf(name, set);
     const reason = error ? blame.textOf(error) : `it does not register the type "${type}"`;
     return `${name} does not load: ${explain(name, reason)}`;
   }
