@@ -12,8 +12,10 @@ from vgd_kernel.engine.delivery.limits import Load
 from vgd_kernel.engine.delivery.running_node import LISTENERS, RunningNode
 from vgd_kernel.engine.execution.run_components import RunComponents
 from vgd_kernel.engine.measurement.counters import NodeCounters
+from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.scheduling.sampling import Histogram, Samples
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
+from vgd_kernel.toolkit.security.redaction import redact
 
 _NO_SAMPLES = Samples()
 
@@ -36,6 +38,7 @@ class Meter:
         self._scheduler = scheduler
         self._count = count
         self._marks: dict[RunningNode, _Mark] = {}
+        self._labels: dict[str, tuple[NodePlan, str]] = {}
         self._started_s = self._marked_s = components.clock.now()
         self._marked_busy_s = 0.0
         self._marked_dropped = 0
@@ -45,6 +48,7 @@ class Meter:
         self.before_mark()
         nodes = self._components.nodes
         self._marks = {}
+        self._labels = {}
         for id, counters in self._count().items():
             samples = nodes[id].samples
             if samples or counters.received or counters.errors or any(counters.sent):
@@ -84,7 +88,7 @@ class Meter:
         queued = self._queued()
         rows = {
             id: _row(nodes[id], counters, marks.get(nodes[id], _ZERO), bounds_s)
-            | {"queued": queued[nodes[id]]}
+            | {"label": self._label(nodes[id]), "queued": queued[nodes[id]]}
             for id, counters in self._count().items()
         }
         wired = {id for node in nodes.values() for wires in node.plan.wires for id in wires}
@@ -105,6 +109,14 @@ class Meter:
             "queue_limit": limit,
             "nodes": rows,
         }
+
+    def _label(self, node: RunningNode) -> str:
+        """Return a node's display name, which takes longer to build than all of its counters."""
+        plan, label = self._labels.get(node.id, (None, ""))
+        if plan is not node.plan:
+            label = node.display_name
+            self._labels[node.id] = node.plan, label
+        return node.name or redact(label)  # a secret may have become known since
 
     def _is_inner(self, node: RunningNode) -> bool:
         return node.plan.container in self._components.nodes  # it is in a subflow instance
@@ -138,7 +150,6 @@ def _row(
         buckets = [now - before for now, before in pairs]
     return {
         "name": node.name,
-        "label": node.display_name,
         "type": node.type,
         "received": counters.received - received,
         "sent": max(0, sum(counters.sent) - sent),  # a deployment may take ports away

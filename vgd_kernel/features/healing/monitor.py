@@ -71,6 +71,7 @@ class Monitor:
         self._max_workers = max_workers
         self._errors_before: dict[str, tuple[str, Json]] = {}
         self._grown: dict[tuple[str, str, str], float] = {}
+        self._idle: dict[str, tuple[object, ReplicaReading]] = {}  # with what each depends on
 
     async def observe(self, snapshot: Snapshot, unwell: Collection[str]) -> Observation:
         """Return the readings. Replicas of ``unwell`` deployments are always queried."""
@@ -95,6 +96,7 @@ class Monitor:
             for item in machine.items.values()
             if any(copy.phase != "stopped" for copy in item.wanted())
         }
+        self._idle = {id: known for id, known in self._idle.items() if machine.copy(id)}
         self._errors_before = {
             **{id: before for id, before in self._errors_before.items() if machine.copy(id)},
             **{id: (report["run"], report["errors"]) for id, report in reports.items() if report},
@@ -143,6 +145,17 @@ class Monitor:
         )
 
     def _copy(
+        self, item: ReplicaSet, copy: Copy, snapshot: Snapshot, reports: Mapping[str, Json | None]
+    ) -> ReplicaReading:
+        """Return a replica's reading, which is the last one while its flow stays idle."""
+        if item.name not in snapshot.idle or copy.id in reports:
+            return self._read(item, copy, snapshot, reports)
+        inputs = snapshot.idle[item.name], item.revision, copy.phase, copy.address, copy.part
+        if copy.id not in self._idle or self._idle[copy.id][0] != inputs:
+            self._idle[copy.id] = inputs, self._read(item, copy, snapshot, reports)
+        return self._idle[copy.id][1]
+
+    def _read(
         self, item: ReplicaSet, copy: Copy, snapshot: Snapshot, reports: Mapping[str, Json | None]
     ) -> ReplicaReading:
         card = self._deployments.controller.machine.workers.get(copy.address)

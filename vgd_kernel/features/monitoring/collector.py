@@ -13,7 +13,13 @@ from vgd_kernel.features.deployments.replicas import copy_labels, deployment_of,
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.telemetry.metrics import is_counter
 from vgd_kernel.services.telemetry.readings import Json, process_samples, run_samples
-from vgd_kernel.services.telemetry.snapshot import Differences, Sample, Snapshot, fixed_labels
+from vgd_kernel.services.telemetry.snapshot import (
+    Differences,
+    IdleFlows,
+    Sample,
+    Snapshot,
+    fixed_labels,
+)
 from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
@@ -55,6 +61,7 @@ class Collector:
         self._sources: list[Source] = []
         self._subscribers: list[Subscriber] = []
         self._differences = Differences()
+        self._idle = IdleFlows()
         self._collected_s: float | None = None
         self._lock = asyncio.Lock()
         self._tasks = TaskSet("collector")
@@ -92,7 +99,8 @@ class Collector:
             self._collected_s = now_s
             increases = self._differences.increases(samples, elapsed_s) + self.leftovers
             self.leftovers.clear()
-            snapshot = self.latest = Snapshot(time_s, samples, elapsed_s, increases)
+            idle = self._idle.versions(samples, increases)
+            snapshot = self.latest = Snapshot(time_s, samples, elapsed_s, increases, idle)
             for subscriber in tuple(self._subscribers):
                 try:
                     if inspect.isawaitable(outcome := subscriber(snapshot)):

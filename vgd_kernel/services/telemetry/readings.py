@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
-from vgd_kernel.services.telemetry.snapshot import FixedLabels, Sample
+from vgd_kernel.services.telemetry.snapshot import Sample, fixed_labels
 from vgd_kernel.system.host import CGROUP
 
 if TYPE_CHECKING:
@@ -79,7 +79,7 @@ def process_samples(worker: str, values: Mapping[str, float]) -> list[Sample]:
 
 def run_samples(labels: Mapping[str, str], reading: Json) -> Iterator[Sample]:
     """Yield the samples for a run's meter reading, with its replica's labels; first its age."""
-    labels, nodes = FixedLabels(labels), reading["nodes"].values()
+    labels, nodes = fixed_labels(**labels), reading["nodes"].values()
     yield Sample("vgd_copy_counted_seconds", labels, reading["counted_s"])
     yield Sample("vgd_flow_inputs_total", labels, reading["inputs"])
     yield Sample("vgd_flow_messages_total", labels, sum(node["received"] for node in nodes))
@@ -95,7 +95,7 @@ def run_samples(labels: Mapping[str, str], reading: Json) -> Iterator[Sample]:
     sum_s = sum(node["sum_s"] for node in nodes)
     yield from _histogram("vgd_flow_latency_seconds", labels, buckets, sum_s)
     for id, node in reading["nodes"].items():
-        own = FixedLabels(labels, node=id)
+        own = fixed_labels(**labels, node=id)
         label = node.get("label") or node["name"] or node["type"]  # older workers send no label
         names = {"name": node["name"], "type": node["type"], "label": label}
         yield Sample("vgd_node_info", own | names, 1)
@@ -113,6 +113,6 @@ def _histogram(
     name: str, labels: Mapping[str, str], buckets: Sequence[int], sum_s: float
 ) -> Iterator[Sample]:
     for bound, count in zip(_BOUNDS, buckets, strict=True):
-        yield Sample(f"{name}_bucket", FixedLabels(labels, le=bound), count)
+        yield Sample(f"{name}_bucket", fixed_labels(**labels, le=bound), count)
     yield Sample(f"{name}_sum", labels, sum_s)
     yield Sample(f"{name}_count", labels, buckets[-1])

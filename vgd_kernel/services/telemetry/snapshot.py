@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
 from typing import NamedTuple
 
@@ -61,12 +61,15 @@ class Snapshot:
         samples: Counters and buckets are cumulative, as in Prometheus.
         elapsed_s: Monotonic time since the previous snapshot; 0 in the first.
         increases: The counters and buckets that have grown in that time, and by how much.
+        idle: A version for each flow without increases. In two snapshots with the same version,
+            its samples differ only in their age, so what was derived from them still holds.
     """
 
     time_s: float
     samples: Sequence[Sample]
     elapsed_s: float = 0.0
     increases: Sequence[Sample] = ()
+    idle: Mapping[str, int] = field(default_factory=dict)
 
     @cached_property
     def _samples(self) -> _Index:
@@ -155,6 +158,30 @@ def quantile(share: float, buckets: Mapping[float, float]) -> float | None:
             return lower + (bound - lower) * (rank - below) / inside if inside else math.nan
         lower, below = bound, count
     return lower
+
+
+class IdleFlows:
+    """Finds `Snapshot.idle` by comparing the samples of successive snapshots."""
+
+    def __init__(self) -> None:
+        self._round = 0
+        self._samples: Mapping[str, list[Sample]] = {}
+        self._versions: dict[str, int] = {}
+
+    def versions(self, samples: Iterable[Sample], increases: Iterable[Sample]) -> dict[str, int]:
+        self._round += 1
+        by_flow: defaultdict[str, list[Sample]] = defaultdict(list)
+        for sample in samples:
+            if "flow" in sample.labels and sample.name != "vgd_copy_counted_seconds":
+                by_flow[sample.labels["flow"]].append(sample)
+        active = {sample.labels.get("flow") for sample in increases}
+        self._versions = {
+            flow: self._versions.get(flow, self._round)
+            for flow, own in by_flow.items()
+            if flow not in active and own == self._samples.get(flow)
+        }
+        self._samples = by_flow
+        return self._versions
 
 
 class Differences:

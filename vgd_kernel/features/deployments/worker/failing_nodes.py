@@ -55,6 +55,7 @@ class FailingNodes:
         self._errors: Counter[str] = Counter()
         self._texts: dict[str, str] = {}
         self._windows: dict[str, _Window] = {}
+        self._healthy_at: tuple[int, int] | None = None  # messages and errors at the last check
         run.observe_errors(self._count)
 
     def _count(
@@ -80,7 +81,15 @@ class FailingNodes:
         """Start over, because the flow has changed."""
         self._windows = {id: _Window(counts, counts) for id, counts in self._counts()}
 
-    def faults(self) -> Iterator[Fault]:
+    def faults(self) -> list[Fault]:
+        progress = self._run.handled, self._errors.total()
+        if progress == self._healthy_at:
+            return []
+        faults = list(self._check())
+        self._healthy_at = None if faults else progress
+        return faults
+
+    def _check(self) -> Iterator[Fault]:
         for id, counts in self._counts():
             window = self._windows.setdefault(id, _Window())
             window.extend(counts)

@@ -96,7 +96,7 @@ class History:
             key = pairs_of(labels)
             self._current[name][key] = value
             series = self._past[name].get(key)
-            if series is None and any(_selects(each, key) for each in ranges):
+            if series is None and ranges and any(_selects(each, key) for each in ranges):
                 series = self._past[name][key] = array("d"), array("d")
             if series is not None and (not series[0] or series[0][-1] < self.now_s):
                 series[0].append(self.now_s)
@@ -105,6 +105,8 @@ class History:
     def instant(self, selector: Selector) -> dict[Labels, float]:
         """Return the current values."""
         series = self._current.get(selector.name, {})
+        if not selector.matchers:
+            return dict(series)
         return {key: value for key, value in series.items() if _selects(selector, key)}
 
     def windows(self, selector: Selector) -> Iterator[tuple[Labels, Window]]:
@@ -206,6 +208,8 @@ def _binary(binary: Binary, left: Vector, right: Vector) -> Vector:
     if operator == "or":
         taken = {_group(labels, matching) for labels in left}
         return left | {k: value for k, value in right.items() if _group(k, matching) not in taken}
+    if not left and operator in SET_OPERATORS:
+        return {}
     if operator in SET_OPERATORS:
         others, stays = {_group(labels, matching) for labels in right}, operator == "and"
         return {k: value for k, value in left.items() if (_group(k, matching) in others) == stays}

@@ -56,6 +56,8 @@ def _growth(window: Window, *, is_counter: bool) -> float | None:
     if len(values) < 2:
         return None
     growth = values[-1] - values[0]
+    if growth == 0 and values[1:] == values[:-1]:
+        return 0.0  # the usual case: nothing has happened
     if is_counter and any(map(operator.lt, values[1:], values)):
         growth += sum(before for before, after in pairwise(values) if after < before)
     sampled_s = times[-1] - times[0]
@@ -130,7 +132,7 @@ OF_WINDOW: Mapping[str, Callable[..., float | None]] = {
     "deriv": lambda window: _line(window)[0] if len(window.values) > 1 else None,
     "predict_linear": _predict,
     "changes": _changes,
-    "resets": lambda window: sum(after < before for before, after in pairwise(window.values)),
+    "resets": lambda window: sum(map(operator.lt, window.values[1:], window.values)),
     "last_over_time": lambda window: window.values[-1],
     **{f"{name}_over_time": _over_time(aggregate) for name, aggregate in AGGREGATIONS.items()},
 }

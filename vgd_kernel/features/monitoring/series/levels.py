@@ -50,11 +50,7 @@ def flow_levels(snapshot: Snapshot, flow: str) -> dict[str, float]:
         levels |= {short: snapshot.rate(name, **of) for short, name in _RATES.items()}
         buckets = snapshot.buckets("vgd_flow_latency_seconds", **of)
         levels |= {"p50_s": quantile(0.5, buckets), "p99_s": quantile(0.99, buckets)}
-    workers = {copy.labels.get("worker") for copy in snapshot.select("vgd_copy_up", **of)}
-    memory = snapshot.select("vgd_worker_memory_bytes")
-    levels["memory_bytes"] = (
-        sum(it.value for it in memory if it.labels["worker"] in workers) or None
-    )
+    levels["memory_bytes"] = _memory_bytes(snapshot, **of) or None
     if desired := snapshot.total("vgd_flow_wanted", **of):
         levels["up"] = min((snapshot.total("vgd_flow_up", **of) or 0) / desired, 1.0)
     if of:
@@ -63,14 +59,42 @@ def flow_levels(snapshot: Snapshot, flow: str) -> dict[str, float]:
     return {short: value for short, value in levels.items() if value is not None}
 
 
-def levels_of(snapshot: Snapshot) -> Iterator[tuple[Key, float]]:
+def _memory_bytes(snapshot: Snapshot, **labels: str) -> float:
+    workers = {copy.labels.get("worker") for copy in snapshot.select("vgd_copy_up", **labels)}
+    memory = snapshot.select("vgd_worker_memory_bytes")
+    return sum(it.value for it in memory if it.labels["worker"] in workers)
+
+
+class LevelCache:
+    """Computes the `flow_levels` of an idle flow only once, except for its workers' memory."""
+
+    def __init__(self) -> None:
+        self._levels: dict[tuple[str, int], dict[str, float]] = {}
+
+    def of_flows(
+        self, snapshot: Snapshot, flows: list[str]
+    ) -> Iterator[tuple[str, dict[str, float]]]:
+        before, self._levels = self._levels, {}
+        for flow in flows:
+            if flow not in snapshot.idle:
+                yield flow, flow_levels(snapshot, flow)
+                continue
+            key = flow, snapshot.idle[flow]
+            levels = self._levels[key] = before.get(key) or flow_levels(snapshot, flow)
+            levels.pop("memory_bytes", None)
+            if memory := _memory_bytes(snapshot, flow=flow):
+                levels["memory_bytes"] = memory
+            yield flow, levels
+
+
+def levels_of(snapshot: Snapshot, cache: LevelCache | None = None) -> Iterator[tuple[Key, float]]:
     """Yield the series key and value of each gauge to record from a snapshot."""
     flows = [sample.labels["flow"] for sample in snapshot.select("vgd_flow_wanted")]
     if flows:
         flows.append(ALL_FLOWS)
-    for flow in flows:
+    for flow, levels in (cache or LevelCache()).of_flows(snapshot, flows):
         labels = (("flow", flow),)
-        for short, value in flow_levels(snapshot, flow).items():
+        for short, value in levels.items():
             yield (FLOW_SERIES[short], labels), value
     for name, own, value in snapshot.samples:
         if len(own) == 1 and "worker" in own and not is_counter(name):

@@ -16,7 +16,12 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.features.monitoring.alerts import Alerts
 from vgd_kernel.features.monitoring.influx import MAX_NS, Influx, InfluxError, Version, check, line
-from vgd_kernel.features.monitoring.series.levels import ALL_FLOWS, FLOW_SERIES, levels_of
+from vgd_kernel.features.monitoring.series.levels import (
+    ALL_FLOWS,
+    FLOW_SERIES,
+    LevelCache,
+    levels_of,
+)
 from vgd_kernel.features.monitoring.series.store import (
     DAY_S,
     Key,
@@ -62,6 +67,7 @@ class Recorder:
         retention = Retention(tiers_s, settings.series_size_mib << 20)
         self.store = _open_store(folder / "series.sqlite", retention)
         self._alerts = alerts
+        self._levels = LevelCache()
         self.export: MetricsExport | None = None
         if settings.influx_url:
             from vgd_kernel.features.edge.outbox import Outbox
@@ -90,7 +96,7 @@ class Recorder:
 
     async def take(self, snapshot: Snapshot, more: Iterable[tuple[Key, float]] = ()) -> None:
         try:
-            points = chain(levels_of(snapshot), more)
+            points = chain(levels_of(snapshot, self._levels), more)
             await asyncio.to_thread(self.store.append, snapshot.time_s, points)
             self._problem = ""
         except PlatformError as error:
