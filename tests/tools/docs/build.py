@@ -39,6 +39,9 @@ TEXTS = (
 )
 """Pages that are written by hand, at the same places as in the project, so that links hold."""
 
+DOWNLOADS = ("tests/bench/cost/building.py",)
+"""Source files that a page links to."""
+
 REFERENCE = (commands, python_api, rest, facts, errors)
 
 
@@ -73,7 +76,7 @@ def write_sources(folder: Path) -> None:
     }
     pictures = {f"reference/{name}": text for name, text in nodes.pictures()}
     charts = [file.relative_to(ROOT).as_posix() for file in ROOT.glob("tests/bench/results/*.svg")]
-    written = {name: (ROOT / name).read_text("utf-8") for name in (*TEXTS, *charts)}
+    written = {name: (ROOT / name).read_text("utf-8") for name in (*TEXTS, *DOWNLOADS, *charts)}
     written["index.md"] = (ROOT / "README.md").read_text("utf-8") + sidebar(generated)
     for name, text in {**generated, **pictures, **written}.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
