@@ -78,6 +78,21 @@ server:
   resources:
     requests: {cpu: 250m, memory: 512Mi}
     limits: {memory: 2Gi}
+  serviceAccount:
+    # -- Create a service account without permissions for the server.
+    create: false
+    # -- Name of that account, or of an existing one. A created account defaults to `RELEASE-server`.
+    name: ""
+    # -- Annotations for the created account, such as a cloud identity.
+    annotations: {}
+  # -- Additional pod labels for the server.
+  podLabels: {}
+  # -- Pod annotations for the server.
+  podAnnotations: {}
+  # -- Additional volumes for the server.
+  extraVolumes: []
+  # -- Mounts of those volumes.
+  extraVolumeMounts: []
 
 operator:
   # -- Maximum flow size, in bytes of JSON.
@@ -90,6 +105,17 @@ operator:
   resources:
     requests: {cpu: 50m, memory: 128Mi}
     limits: {memory: 512Mi}
+  serviceAccount:
+    # -- Annotations for the service account `RELEASE-operator`.
+    annotations: {}
+  # -- Additional pod labels for the operator.
+  podLabels: {}
+  # -- Pod annotations for the operator.
+  podAnnotations: {}
+  # -- Additional volumes for the operator.
+  extraVolumes: []
+  # -- Mounts of those volumes.
+  extraVolumeMounts: []
 
 worker:
   # -- Environment variables for flow pods, by name.
@@ -108,6 +134,21 @@ worker:
   resources:
     requests: {cpu: 100m, memory: 192Mi}
     limits: {memory: 1Gi}
+  serviceAccount:
+    # -- Create a service account without permissions for flow pods.
+    create: false
+    # -- Name of that account, or of an existing one. A created account defaults to `RELEASE-worker`.
+    name: ""
+    # -- Annotations for the created account, such as a cloud identity.
+    annotations: {}
+  # -- Additional pod labels for flow pods.
+  podLabels: {}
+  # -- Pod annotations for flow pods.
+  podAnnotations: {}
+  # -- Additional volumes for flow pods.
+  extraVolumes: []
+  # -- Mounts of those volumes.
+  extraVolumeMounts: []
 
 hub:
   # -- Run as the `vgd` service of a Zero to JupyterHub installation in this namespace, with one pod per space.
@@ -132,6 +173,17 @@ hub:
   resources:
     requests: {cpu: 50m, memory: 128Mi}
     limits: {memory: 512Mi}
+  serviceAccount:
+    # -- Annotations for the service account `RELEASE-spaces`.
+    annotations: {}
+  # -- Additional pod labels for the hub service.
+  podLabels: {}
+  # -- Pod annotations for the hub service.
+  podAnnotations: {}
+  # -- Additional volumes for the hub service.
+  extraVolumes: []
+  # -- Mounts of those volumes.
+  extraVolumeMounts: []
   spaces:
     # -- Worker processes inside each space's pod.
     workers: 1
@@ -151,3 +203,18 @@ hub:
     resources:
       requests: {cpu: 100m, memory: 512Mi}
       limits: {memory: 2Gi}
+    serviceAccount:
+      # -- Create a service account without permissions for space pods.
+      create: false
+      # -- Name of that account, or of an existing one. A created account defaults to `RELEASE-space`.
+      name: ""
+      # -- Annotations for the created account, such as a cloud identity.
+      annotations: {}
+    # -- Additional pod labels for space pods.
+    podLabels: {}
+    # -- Pod annotations for space pods.
+    podAnnotations: {}
+    # -- Additional volumes for space pods.
+    extraVolumes: []
+    # -- Mounts of those volumes.
+    extraVolumeMounts: []

@@ -102,7 +102,7 @@ spec:
 {{/* The pod of a flow; the operator adds its label, its secrets and the volume "identities". */}}
 {{- define "vgd.workerPod" -}}
 metadata:
-  labels: {{- include "vgd.labels" (list . "worker") | nindent 4 }}
+  labels: {{- include "vgd.podLabels" (list . .Values.worker "worker") | nindent 4 }}
   annotations:
     {{- /* defaults are repeated here because `helm upgrade --reuse-values` omits new values */}}
     {{- $worker := .Values.worker }}
@@ -110,9 +110,10 @@ metadata:
     {{- $class := $worker.storageClass | default .Values.server.storageClass }}
     {{- $claim := include "vgd.claim" (list ($worker.storage | default "1Gi") $class) | fromYaml }}
     visualgriddev.io/options: {{ dict "claim" $claim "disruptionBudget" (dig "disruptionBudget" true $worker) | toJson | quote }}
+    {{- include "vgd.extra" $worker.podAnnotations | nindent 4 }}
 spec:
   {{- include "vgd.pod" . | nindent 2 }}
-  automountServiceAccountToken: false
+  {{- include "vgd.podAccount" (list . $worker "worker") | nindent 2 }}
   terminationGracePeriodSeconds: {{ .Values.worker.terminationGracePeriodSeconds }}
   containers:
     - name: worker
@@ -156,9 +157,11 @@ spec:
         - {name: home, mountPath: /var/lib/vgd}
         - {name: tmp, mountPath: /tmp}
         - {name: identities, mountPath: /etc/vgd/identities, readOnly: true}
+        {{- include "vgd.extra" $worker.extraVolumeMounts | nindent 8 }}
   volumes:
     - {name: home, emptyDir: {}}
     - {name: tmp, emptyDir: {}}
+    {{- include "vgd.extra" $worker.extraVolumes | nindent 4 }}
 {{- end }}
 
 {{/* The StatefulSet of a space; the hub's service adds its name and its Secret. */}}
@@ -166,15 +169,16 @@ spec:
 {{- $spaces := .Values.hub.spaces -}}
 template:
   metadata:
-    labels: {{- include "vgd.labels" (list . "space") | nindent 6 }}
+    labels: {{- include "vgd.podLabels" (list . $spaces "space") | nindent 6 }}
     {{- if and $spaces.userClaims $spaces.filesClaim }}
     {{- fail "hub.spaces.userClaims is for a volume per user, and hub.spaces.filesClaim for a shared volume. Set only one of them." }}
     {{- end }}
     annotations:
       visualgriddev.io/options: {{ dict "userClaims" $spaces.userClaims "webhookUrl" ($spaces.webhookUrl | default (printf "http://{service}.%s.svc:1880" .Release.Namespace)) | toJson | quote }}
+      {{- include "vgd.extra" $spaces.podAnnotations | nindent 6 }}
   spec:
     {{- include "vgd.pod" . | nindent 4 }}
-    automountServiceAccountToken: false
+    {{- include "vgd.podAccount" (list . $spaces "space") | nindent 4 }}
     containers:
       - name: space
         {{- include "vgd.container" (list . "server" $spaces.resources) | nindent 8 }}
@@ -201,13 +205,50 @@ template:
           {{- else }}
           - {name: home, mountPath: /home/jovyan, subPath: files}
           {{- end }}
+          {{- include "vgd.extra" $spaces.extraVolumeMounts | nindent 10 }}
     volumes:
       - {name: tmp, emptyDir: {}}
       {{- with $spaces.filesClaim }}
       - {name: files, persistentVolumeClaim: {claimName: {{ quote . }}}}
       {{- end }}
+      {{- include "vgd.extra" $spaces.extraVolumes | nindent 6 }}
 volumeClaimTemplates:
   - {{- include "vgd.claim" (list $spaces.storage .Values.hub.storageClass) | nindent 4 }}
+{{- end }}
+
+{{/* Continues a list or a table with the user's entries, if there are any. */}}
+{{- define "vgd.extra" -}}
+{{ with . }}{{ toYaml . }}{{ end }}
+{{- end }}
+
+{{/* The remaining templates take the root, a component's values and its name. */}}
+{{- define "vgd.podLabels" -}}
+{{- $own := include "vgd.labels" . | fromYaml -}}
+{{- range $name, $value := (index . 1).podLabels }}
+{{- if hasKey $own $name }}
+{{- fail (printf "podLabels cannot change %s, because the chart selects pods by it." $name) }}
+{{- end }}
+{{- $_ := set $own $name (toString $value) }}
+{{- end }}
+{{- toYaml $own }}
+{{- end }}
+
+{{- define "vgd.accountName" -}}
+{{- $account := (index . 1).serviceAccount | default dict -}}
+{{- if $account.name }}
+{{- $account.name }}
+{{- else if $account.create }}
+{{- (first .).Release.Name }}-{{ last . }}
+{{- end }}
+{{- end }}
+
+{{/* A pod gets a token only if the user has chosen an account for it. */}}
+{{- define "vgd.podAccount" -}}
+{{- with include "vgd.accountName" . -}}
+serviceAccountName: {{ quote . }}
+{{- else -}}
+automountServiceAccountToken: false
+{{- end }}
 {{- end }}
 
 {{/* A service account, bound to the Role of its name. */}}
@@ -217,6 +258,9 @@ volumeClaimTemplates:
 apiVersion: v1
 kind: ServiceAccount
 metadata: {{- include "vgd.metadata" . | nindent 2 }}
+  {{- with dig "serviceAccount" "annotations" dict (index . 1) }}
+  annotations: {{ toJson . }}
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

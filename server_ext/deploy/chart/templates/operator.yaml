@@ -1,6 +1,6 @@
 {{- $operator := list . "operator" -}}
 {{- $workerPod := include "vgd.workerPod" . | fromYaml | toJson -}}
-{{ include "vgd.account" $operator }}
+{{ include "vgd.account" (list . .Values.operator "operator") }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -33,9 +33,10 @@ spec:
     matchLabels: {{- include "vgd.selector" $operator | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "vgd.labels" $operator | nindent 8 }}
+      labels: {{- include "vgd.podLabels" (list . .Values.operator "operator") | nindent 8 }}
       annotations:
         visualgriddev.io/worker-pod: {{ sha256sum $workerPod | quote }}
+        {{- include "vgd.extra" .Values.operator.podAnnotations | nindent 8 }}
     spec:
       {{- include "vgd.pod" . | nindent 6 }}
       serviceAccountName: {{ .Release.Name }}-operator
@@ -63,7 +64,9 @@ spec:
             - {name: home, mountPath: /var/lib/vgd}
             - {name: tmp, mountPath: /tmp}
             - {name: templates, mountPath: /etc/vgd/operator, readOnly: true}
+            {{- include "vgd.extra" .Values.operator.extraVolumeMounts | nindent 12 }}
       volumes:
         - {name: home, emptyDir: {}}
         - {name: tmp, emptyDir: {}}
         - {name: templates, configMap: {name: {{ .Release.Name }}-operator}}
+        {{- include "vgd.extra" .Values.operator.extraVolumes | nindent 8 }}

@@ -32,10 +32,13 @@ spec:
     matchLabels: {{- include "vgd.selector" $server | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "vgd.labels" $server | nindent 8 }}
+      labels: {{- include "vgd.podLabels" (list . .Values.server "server") | nindent 8 }}
+      {{- with .Values.server.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
     spec:
       {{- include "vgd.pod" . | nindent 6 }}
-      automountServiceAccountToken: false
+      {{- include "vgd.podAccount" (list . .Values.server "server") | nindent 6 }}
       containers:
         - name: server
           {{- include "vgd.container" (list . "server" .Values.server.resources) | nindent 10 }}
@@ -56,7 +59,9 @@ spec:
           volumeMounts:
             - {name: home, mountPath: /var/lib/vgd}
             - {name: tmp, mountPath: /tmp}
+            {{- include "vgd.extra" .Values.server.extraVolumeMounts | nindent 12 }}
       volumes:
         - {name: tmp, emptyDir: {}}
+        {{- include "vgd.extra" .Values.server.extraVolumes | nindent 8 }}
   volumeClaimTemplates:
     - {{- include "vgd.claim" (list .Values.server.storage .Values.server.storageClass) | nindent 6 }}

@@ -3,7 +3,7 @@
 {{- $hub := .Values.hub -}}
 {{- $space := include "vgd.space" . | fromYaml | toJson -}}
 {{- $base := printf "/%s/" (trimAll "/" $hub.baseUrl) | replace "//" "/" -}}
-{{ include "vgd.account" $spaces }}
+{{ include "vgd.account" (list . $hub "spaces") }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -41,10 +41,11 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "vgd.labels" $spaces | nindent 8 }}
+        {{- include "vgd.podLabels" (list . $hub "spaces") | nindent 8 }}
         hub.jupyter.org/network-access-hub: "true"
       annotations:
         visualgriddev.io/space: {{ sha256sum $space | quote }}
+        {{- include "vgd.extra" $hub.podAnnotations | nindent 8 }}
     spec:
       {{- include "vgd.pod" . | nindent 6 }}
       serviceAccountName: {{ .Release.Name }}-spaces
@@ -85,9 +86,11 @@ spec:
             - {name: home, mountPath: /var/lib/vgd}
             - {name: tmp, mountPath: /tmp}
             - {name: templates, mountPath: /etc/vgd/spaces, readOnly: true}
+            {{- include "vgd.extra" $hub.extraVolumeMounts | nindent 12 }}
       volumes:
         - {name: tmp, emptyDir: {}}
         - {name: templates, configMap: {name: {{ .Release.Name }}-spaces}}
+        {{- include "vgd.extra" $hub.extraVolumes | nindent 8 }}
   volumeClaimTemplates:
     - {{- include "vgd.claim" (list $hub.storage $hub.storageClass) | nindent 6 }}
 {{- end }}

@@ -210,3 +210,52 @@ def test_values_that_would_fail_later_are_refused_at_installation():
     assert all(key in errors for key in ("storage", "shutdownDelaySeconds", "webhookUrl"))
     right = ("worker.storage=1.5Gi", "hub.spaces.webhookUrl=https://{service}.org")
     assert helm_template(*right).returncode == 0
+
+
+def pod_templates(objects):
+    """Return the template of each kind of pod, by the path of its values."""
+    space = json.loads(objects["ConfigMap", "vgd-spaces"]["data"]["space.json"])
+    return {
+        "server": objects["StatefulSet", "vgd-server"]["spec"]["template"],
+        "operator": objects["Deployment", "vgd-operator"]["spec"]["template"],
+        "worker": json.loads(objects["ConfigMap", "vgd-operator"]["data"]["worker-pod.json"]),
+        "hub": objects["StatefulSet", "vgd-spaces"]["spec"]["template"],
+        "hub.spaces": objects_of("space-a", "ada", space, {})[2]["spec"]["template"],
+    }
+
+
+@needs_helm
+@pytest.mark.parametrize("component", ["server", "operator", "worker", "hub", "hub.spaces"])
+def test_a_component_takes_an_account_labels_annotations_and_volumes(component, rendered):
+    values = [
+        "serviceAccount.annotations.role=reader", "podLabels.team=lab", "podAnnotations.vault=on",
+        "extraVolumes[0].name=ca", "extraVolumes[0].configMap.name=company",
+        "extraVolumeMounts[0].name=ca", "extraVolumeMounts[0].mountPath=/etc/company",
+    ]  # fmt: skip
+    if component not in ("operator", "hub"):
+        assert pod_templates(rendered)[component]["spec"]["automountServiceAccountToken"] is False
+        values.append("serviceAccount.create=true")
+    done = helm_template("hub.enabled=true", *(f"{component}.{value}" for value in values))
+    assert done.returncode == 0, done.stderr
+    objects = {(o["kind"], o["metadata"]["name"]): o for o in yaml.safe_load_all(done.stdout) if o}
+    templates = pod_templates(objects)
+    template = templates.pop(component)
+    metadata, pod = template["metadata"], template["spec"]
+
+    account = objects["ServiceAccount", pod["serviceAccountName"]]
+    assert account["metadata"]["annotations"] == {"role": "reader"}
+    assert "automountServiceAccountToken" not in pod
+    assert (metadata["labels"]["team"], metadata["annotations"]["vault"]) == ("lab", "on")
+    assert {"name": "ca", "configMap": {"name": "company"}} in pod["volumes"]
+    assert {"name": "ca", "mountPath": "/etc/company"} in pod["containers"][0]["volumeMounts"]
+    assert "company" not in json.dumps(templates)
+
+
+@needs_helm
+def test_an_existing_account_is_used_but_neither_created_nor_annotated():
+    existing = "server.serviceAccount.name=vault-reader"
+    lines = helm_template(existing).stdout.splitlines()
+    uses = [line.strip() for line in lines if "vault-reader" in line]
+    assert uses == ['serviceAccountName: "vault-reader"']
+    refused = helm_template(existing, "server.serviceAccount.annotations.role=reader")
+    assert "need serviceAccount.create=true" in refused.stderr

@@ -25,7 +25,7 @@ import httpx
 from vgd_server.pod import PORT
 
 from vgd_kernel.features.kubernetes.api import Json, KubernetesApi, KubernetesError, manifest
-from vgd_kernel.features.kubernetes.operator.manifests import HTTP_PORT, chart_options
+from vgd_kernel.features.kubernetes.operator.manifests import HTTP_PORT, OPTIONS, chart_options
 from vgd_kernel.model.errors import PlatformError, ServerError
 from vgd_kernel.services.server_discovery import ServerPlace
 
@@ -154,7 +154,8 @@ def objects_of(
     labels = metadata["labels"] = {**metadata["labels"], **selector}
     # the token among the variables keeps the others from being guessed
     digest = hashlib.sha256(json.dumps(variables, sort_keys=True).encode()).hexdigest()
-    metadata["annotations"] = {SPACE_LABEL: space, "visualgriddev.io/variables": digest}
+    metadata.setdefault("annotations", {}).pop(OPTIONS, None)
+    metadata["annotations"] |= {SPACE_LABEL: space, "visualgriddev.io/variables": digest}
     container = spec["template"]["spec"]["containers"][0]
     container["envFrom"] = [{"secretRef": {"name": name}}]
     for mount in container["volumeMounts"]:

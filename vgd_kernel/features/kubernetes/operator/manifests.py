@@ -25,7 +25,7 @@ HTTP_PORT = 1880
 HOME = "home"
 """The volume with a worker's data directory."""
 
-_OPTIONS = "visualgriddev.io/options"
+OPTIONS = "visualgriddev.io/options"
 """An annotation of the chart's template, with what is not part of a pod. Older charts lack it."""
 
 _STORAGE = "visualgriddev.io/storage"
@@ -56,7 +56,7 @@ def ordinal_of(flow: str, worker: str) -> int | None:
 
 def chart_options(template: Json) -> Json:
     """Return ``claim`` and ``disruptionBudget``, as far as the chart provides them."""
-    return dict(json.loads(template["metadata"].get("annotations", {}).get(_OPTIONS, "{}")))
+    return dict(json.loads(template["metadata"].get("annotations", {}).get(OPTIONS, "{}")))
 
 
 def claim_in(workers: Json | None) -> Json | None:
@@ -119,7 +119,7 @@ def stateful_set(
     metadata, pod = template["metadata"], template["spec"]
     metadata.setdefault("labels", {}).update({FLOW_LABEL: name, **PART_OF})
     metadata.setdefault("annotations", {})["visualgriddev.io/secrets"] = digest
-    has_options = metadata["annotations"].pop(_OPTIONS, None) is not None
+    has_options = metadata["annotations"].pop(OPTIONS, None) is not None
     pod |= spec.placement.model_dump(by_alias=True, exclude_none=True, exclude={"when_alone"})
     pod["volumes"].append({"name": "identities", "secret": {"secretName": object_name(name)}})
     worker = pod["containers"][0]
