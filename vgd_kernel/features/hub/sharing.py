@@ -12,6 +12,8 @@ from typing import Any, Literal, get_args
 
 from pydantic import BaseModel, ConfigDict, Field, model_serializer
 
+from vgd_kernel.features.hub.spaces.permissions import is_member
+
 Kind = Literal["report", "job", "deployment", "flow", "page"]
 Level = Literal["look", "run", "edit"]
 
@@ -120,7 +122,7 @@ class Share(SharePlan):
 
     def is_for(self, username: str, groups: Collection[str]) -> bool:
         """Return whether a user is a recipient; a user named ``@plant`` is not that group."""
-        return self.to[1:] in groups if self.to.startswith("@") else self.to == username
+        return is_member(self.to, groups) if self.to.startswith("@") else self.to == username
 
 
 def secrets_warning(item: str, secrets: Iterable[Mapping[str, Any]], may: Level) -> str:

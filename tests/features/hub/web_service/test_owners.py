@@ -93,6 +93,13 @@ async def test_who_is_not_on_the_first_page_is_asked_for():
     assert hub.asked["users/"] == 2
 
 
+@pytest.mark.parametrize("others", [0, PAGE])
+async def test_a_group_that_is_named_by_its_path_keeps_its_space(others):
+    groups = [*(f"/group{number}" for number in range(others)), "/lab", "/lab/night"]
+    async with HubApi(users=[], groups=groups, scopes=SCOPES).owners() as owners:
+        assert await owners.removed_spaces(["@lab", "@lab:night", "@night"]) == ["@night"]
+
+
 async def test_a_service_that_may_not_read_names_takes_nobody_for_gone():
     hub = HubApi(users=["ada"], groups=[], scopes=())
     async with hub.owners() as owners:

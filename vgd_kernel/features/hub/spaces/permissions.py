@@ -14,6 +14,28 @@ ROLE_GROUPS = {role: f"vgd-{role}" for role in ROLES}
 """The groups of a hub that stand for a role; they have no space."""
 
 
+def space_of_group(group: str) -> str:
+    """Return the name of a group's space. Keycloak names groups by their paths.
+
+    >>> space_of_group("lab"), space_of_group("/lab"), space_of_group("/lab/night")
+    ('@lab', '@lab', '@lab:night')
+    """
+    if group.startswith("/") and ":" not in group:  # /lab:night must not get into /lab/night
+        return GROUP + group[1:].replace("/", ":")
+    return GROUP + group
+
+
+def groups_of_space(space: str) -> tuple[str, str]:
+    """Return the two names that the group of a space can have: a plain name and a path."""
+    name = space.removeprefix(GROUP)
+    return name, "/" + name.replace(":", "/")
+
+
+def is_member(space: str, groups: Collection[str]) -> bool:
+    """Return whether a space belongs to one of a user's groups."""
+    return any(space_of_group(group) == space for group in groups)
+
+
 def permissions_in(
     space: str, username: str, groups: Collection[str], own: frozenset[str]
 ) -> frozenset[str]:
@@ -29,7 +51,6 @@ def permissions_in(
     if space.startswith(GROUP) and space.removeprefix(GROUP) in ROLE_GROUPS.values():
         return frozenset()
     is_owner = space == username and not username.startswith(GROUP)  # some hubs let one be "@plant"
-    is_member = space.startswith(GROUP) and space.removeprefix(GROUP) in groups
-    if is_owner or is_member or "spaces:change" in own:
+    if is_owner or is_member(space, groups) or "spaces:change" in own:
         return own
     return own & ROLES["viewer"] if space == SHARED else frozenset()

@@ -11,7 +11,7 @@ from yarl import URL
 
 from vgd_kernel.features.hub.sharing import Grants, Share, granted_by
 from vgd_kernel.features.hub.spaces import SHARED, permissions_in
-from vgd_kernel.features.hub.spaces.permissions import GROUP
+from vgd_kernel.features.hub.spaces.permissions import GROUP, space_of_group
 from vgd_kernel.features.hub.web_service.running_spaces import RunningSpaces
 from vgd_kernel.features.hub.web_service.sharing import ShareManager
 from vgd_kernel.model.errors import FlowError, VgdError
@@ -79,7 +79,8 @@ class HubHandler(HubOAuthenticated, web.RequestHandler):  # type: ignore[misc]  
 
     def spaces_of(self, user: User) -> list[dict[str, Any]]:
         """Return the spaces that a user belongs to, with their permissions in each."""
-        groups = (GROUP + g for g in user.get("groups", ()) if not g.startswith(ROLE_GROUPS))
+        names = (space_of_group(group) for group in user.get("groups", ()))
+        groups = (name for name in names if not name.startswith(GROUP + ROLE_GROUPS))
         people = [self.person_in(n, user) for n in dict.fromkeys([user["name"], *groups, SHARED])]
         return [{"name": p.space, "permissions": p.permissions} for p in people if p.permissions]
 

@@ -16,7 +16,7 @@ import httpx
 from vgd_server.people import HEADER, Person
 
 from vgd_kernel.features.hub.folder import ADMIN_SERVICE
-from vgd_kernel.features.hub.spaces.permissions import GROUP
+from vgd_kernel.features.hub.spaces.permissions import GROUP, is_member
 from vgd_kernel.features.hub.web_service.owners import HubUser
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.client import Client
@@ -71,7 +71,7 @@ def decide_stops(space: str, work: WorkOwners, users: Mapping[str, HubUser]) -> 
 
     def may(name: str, permission: str, *, is_maker: bool = True) -> bool:
         user = users[person(name)]
-        is_inside = space.removeprefix(GROUP) in user.groups or "spaces:change" in user.permissions
+        is_inside = is_member(space, user.groups) or "spaces:change" in user.permissions
         # a user who changed another's deployment may be a guest
         has_left = space.startswith(GROUP) and is_maker and not is_inside
         return permission in user.permissions and not has_left

@@ -20,7 +20,7 @@ from urllib.parse import quote
 import aiohttp
 
 from vgd_kernel.features.hub.spaces import SHARED
-from vgd_kernel.features.hub.spaces.permissions import GROUP
+from vgd_kernel.features.hub.spaces.permissions import GROUP, groups_of_space
 from vgd_kernel.model.rights import granted
 from vgd_kernel.services.rights import RightsSettings
 from vgd_kernel.system import posix
@@ -76,15 +76,14 @@ class Owners:
 
     async def removed_spaces(self, spaces: Collection[str]) -> list[str]:
         """Return the spaces whose user or group was removed; none if the hub is unreachable."""
-        groups = [name for name in spaces if name.startswith(GROUP) and name != SHARED]
-        users = [name for name in spaces if not name.startswith(GROUP)]
+        users = {name: [name] for name in spaces if not name.startswith(GROUP)}
+        groups = {
+            name: groups_of_space(name) for name in spaces if name not in users and name != SHARED
+        }
         try:
             async with self._session() as session:
-                gone = await _missing_names(session, "users", users, SCOPES[0])
-                names = [name.removeprefix(GROUP) for name in groups]
-                return gone + [
-                    GROUP + n for n in await _missing_names(session, "groups", names, SCOPES[1])
-                ]
+                gone = await _without_owner(session, "users", users, SCOPES[0])
+                return gone + await _without_owner(session, "groups", groups, SCOPES[1])
         except (aiohttp.ClientError, TimeoutError, ValueError) as error:
             logger.warning("Cannot list the hub's users: %s", error)
             return []
@@ -193,22 +192,27 @@ class Owners:
         return aiohttp.ClientSession(self._url, headers=self._headers, timeout=limit)
 
 
-async def _missing_names(
-    session: aiohttp.ClientSession, kind: str, names: Collection[str], scope: str
+async def _without_owner(
+    session: aiohttp.ClientSession, kind: str, owners: Mapping[str, Collection[str]], scope: str
 ) -> list[str]:
-    """Return the names that do not exist in the hub.
+    """Return the spaces whose owner is not in the hub under any of its possible names.
 
     One request lists up to 200 users; any others are looked up individually.
     """
-    if not names:
+    if not owners:
         return []
     async with session.get(kind) as answer:
         known = {each["name"] for each in await answer.json()} if answer.ok else set()
     missing = []
-    for name in names:
-        if name not in known:
+    for space, names in owners.items():
+        if known.intersection(names):
+            continue
+        for name in names:
             async with session.get(f"{kind}/{quote(name, safe='')}") as answer:
-                missing += [name] if answer.status == 404 else []
+                if answer.status != 404:
+                    break
+        else:
+            missing.append(space)
     if missing and scope not in (await _answer(session, "GET", "user")).get("scopes", ()):
         return []  # without the scope, every lookup returns 404
     return missing
