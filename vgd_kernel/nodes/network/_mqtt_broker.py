@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping, MutableMapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
-from urllib.parse import urlsplit
+from urllib.parse import quote, unquote, urlsplit
 
 from vgd_kernel.model import Context, Message, Timer
 from vgd_kernel.model.errors import FlowError
@@ -471,7 +471,21 @@ def version_of(values: Mapping[str, Any]) -> Version:
 
 
 def address(values: Mapping[str, Any]) -> str:
-    """Return the URL of the broker, as logs show it."""
+    """Return the URL of the broker, without its login, as logs show it."""
+    return _split_login(_configured_url(values))[0]
+
+
+def _split_login(url: str) -> tuple[str, str, str]:
+    """Return a URL without its login, the username and the password."""
+    # `urlsplit` would take a ? or # in the password for the end of the host
+    scheme, separator, rest = url.partition("://")
+    authority, slash, path = rest.partition("/")
+    login, _, host = authority.rpartition("@")
+    user, _, password = login.partition(":")
+    return scheme + separator + host + slash + path, unquote(user), unquote(password)
+
+
+def _configured_url(values: Mapping[str, Any]) -> str:
     url, broker = values.get("url"), str(values.get("broker") or "")
     if url:
         return str(url)
@@ -490,12 +504,14 @@ def options_of(values: Mapping[str, Any], ctx: Context) -> MqttOptions:
     """Return the connection options.
 
     Raises:
-        FlowError: The TLS configuration cannot be used.
+        FlowError: The port or the TLS configuration cannot be used.
     """
-    url = address(values)
+    url, user, password = _split_login(_configured_url(values))
     parts = urlsplit(url)
     version = version_of(values)
     is_socket = parts.scheme in ("ws", "wss")
+    if is_socket and user:  # a proxy in front of the broker may check the login too
+        url = url.replace("://", f"://{quote(user, safe='')}:{quote(password, safe='')}@", 1)
     name = str(values.get("clientid") or "")
     is_clean = not is_persistent(values)
     properties: dict[str, Any] = {}
@@ -512,7 +528,13 @@ def options_of(values: Mapping[str, Any], ctx: Context) -> MqttOptions:
     config = (
         ctx.config_node(str(values.get("tls") or "")) if _is_true(values.get("usetls")) else None
     )
-    host, port = parts.hostname or "localhost", parts.port or _PORTS.get(parts.scheme, 1883)
+    try:
+        host, port = parts.hostname or "localhost", parts.port or _PORTS.get(parts.scheme, 1883)
+    except ValueError:  # its text could quote a part of the password
+        raise FlowError(
+            "The broker's port is invalid. Use a number up to 65535, and write a / in a URL's "
+            "password as %2F."
+        ) from None
     guard_of(ctx.service).check_host(host, port)
     return MqttOptions(
         host=host,
@@ -520,8 +542,8 @@ def options_of(values: Mapping[str, Any], ctx: Context) -> MqttOptions:
         url=url if is_socket else "",
         version=version,
         client_id=name or "nodered" + ctx.new_id(),
-        user=str(values.get("username") or ""),
-        password=str(values.get("password") or ""),
+        user=str(values.get("username") or user),
+        password=str(values.get("password") or password),
         keepalive_s=float(keepalive) if keepalive == keepalive else 60.0,
         clean=is_clean,
         will=message_of(values, "will"),

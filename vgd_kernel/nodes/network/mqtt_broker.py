@@ -9,7 +9,7 @@ from pydantic import Field, PrivateAttr
 from vgd_kernel.model import Context, NodeSpec, config_field, text_field
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import Form, hint
-from vgd_kernel.nodes.network._mqtt_broker import Broker
+from vgd_kernel.nodes.network._mqtt_broker import Broker, address
 from vgd_kernel.nodes.network._mqtt_values import QOS_LABELS
 from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
 from vgd_kernel.toolkit.security.guard import Reach, hosts_named
@@ -38,7 +38,7 @@ class MqttBroker(NodeWithCredentials):
     """A connection to an MQTT broker, shared by **mqtt in** and **mqtt out** nodes.
 
     - **Server**: a hostname or IP address and a port, or a URL: `mqtt://`, `mqtts://`, `ws://`,
-      `wss://`
+      `wss://`. A login in the URL (`mqtt://user:password@host`) is used if the node has none
     - **Protocol**: MQTT 3.1, 3.1.1 or 5 (stored as 3, 4 or 5)
     - **Clean session**: the broker deletes subscriptions and messages on disconnect. A persistent
       session requires a client ID, and the broker keeps both until the client reconnects. With MQTT
@@ -153,8 +153,9 @@ class MqttBroker(NodeWithCredentials):
         return self._connection
 
     def reach(self) -> Reach:
-        url = self.broker if "://" in self.broker else f"//{self.broker}:{self.port}"
-        return Reach(hosts=hosts_named(url))
+        if "://" in self.broker:
+            return Reach(hosts=hosts_named(address({"broker": self.broker})))
+        return Reach(hosts=hosts_named(f"//{self.broker}:{self.port}"))
 
     def start(self, ctx: Context) -> None:
         """Prepare the connection; the first node that uses it connects."""
