@@ -35,6 +35,7 @@ RETURNED = (
 
 ADDRESSES = (
     "vgd_kernel.cli.main:main",
+    "vgd_kernel.features.deployments.dask_plugin:FlowHostPlugin",
     "vgd_kernel.model.rights:PERMISSIONS",
     "vgd_kernel.model.rights:ROLES",
     "vgd_kernel.operator.scaling:Autoscaler",

@@ -49,6 +49,8 @@ NAMED_WORKERS = 8
 WORKERS_START = "the platform's workers are starting"
 """The reason for waiting while the server starts its workers; no action is needed."""
 
+NO_WORKERS = "no workers are available. It starts when one joins: vgd worker"
+
 ISOLATED = (
     "it may have crashed a worker, so it is waiting for a dedicated one. If none joins, it starts "
     "alongside other deployments once no more workers are being lost"
@@ -352,7 +354,7 @@ class _Capacity:
         if self._has_own and not (self._own if is_central else self.workers):
             return WORKERS_START
         if not self.workers:
-            return "no workers are available. It starts when one joins: vgd worker"
+            return NO_WORKERS
         suiting = [worker for worker in self.workers.values() if _suits(bundle, worker)]
         if not suiting:
             return self._no_modules(bundle) or self._no_labels(bundle)

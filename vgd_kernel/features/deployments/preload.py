@@ -33,6 +33,7 @@ import click
 from vgd_kernel.app import deployment_services
 from vgd_kernel.cli.options import read_pairs
 from vgd_kernel.features.deployments.worker.data_directory import wire_logs_folder
+from vgd_kernel.features.deployments.worker.endpoint import Endpoint
 from vgd_kernel.features.deployments.worker.worker import host_flows
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions, resolve_options
 from vgd_kernel.model.registry import installed
@@ -59,12 +60,20 @@ async def dask_setup(worker: Any, label: tuple[str, ...]) -> None:
         worker: The `distributed.Worker`.
         label: Labels as ``key=value``.
     """
+    stack = AsyncExitStack()
+    endpoint = await start_hosting(worker, read_pairs(list(label)), stack)
+    worker.startup_information[CARD_KEY] = lambda _: endpoint.card.to_json()
+    _open[worker.id] = stack
+
+
+async def start_hosting(worker: Any, labels: dict[str, str], stack: AsyncExitStack) -> Endpoint:
+    """Host flows in a Dask worker until ``stack`` is closed."""
     folder = identity_folder(read_settings(Path.cwd()))
     identity = Identity(folder) if folder.exists() else None
     options = resolve_options(
         WorkerOptions(
             scheduler=worker.scheduler.address,
-            labels=read_pairs(list(label)),
+            labels=labels,
             resources=worker.state.total_resources,
             identity=identity,
         )
@@ -72,14 +81,14 @@ async def dask_setup(worker: Any, label: tuple[str, ...]) -> None:
     workers = secrets_folder(read_settings(Path.cwd())).parent / "workers"
     logs = wire_logs_folder(workers, options.scheduler, options.identity)
     options = replace(options, wire_logs=logs)
-    stack, tasks = AsyncExitStack(), TaskSet("Dask worker")
+    tasks = TaskSet("Dask worker")
 
     def shut_down() -> None:
         tasks.spawn(_close(worker))
 
     services = deployment_services()
     heavy = services[HeavyWork].in_cluster(lambda: worker.scheduler.address, worker.security)
-    endpoint = await stack.enter_async_context(
+    return await stack.enter_async_context(
         host_flows(
             options,
             installed(),
@@ -89,8 +98,6 @@ async def dask_setup(worker: Any, label: tuple[str, ...]) -> None:
             on_scheduler=_stay,
         )
     )
-    worker.startup_information[CARD_KEY] = lambda _: endpoint.card.to_json()
-    _open[worker.id] = stack
 
 
 async def dask_teardown(worker: Any) -> None:

@@ -49,7 +49,7 @@ from vgd_kernel.features.deployments.gateway.service import Gateway
 from vgd_kernel.features.deployments.group_status import listed, members
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.origin import Origin, stored_path
-from vgd_kernel.features.deployments.planner import WORKERS_START
+from vgd_kernel.features.deployments.planner import NO_WORKERS, WORKERS_START
 from vgd_kernel.features.deployments.replicas import (
     FIRST_DEVICE,
     ReplicaSet,
@@ -758,9 +758,9 @@ class Deployments:
         if outboxes := controller.outboxes(name):
             described["outboxes"] = describe_outboxes(outboxes)
         if WORKERS_START in described["reason"] and (problem := self.cluster.problem):
-            for each in (described, *described["partitions"]):
-                for status in (each, each["condition"]):
-                    status["reason"] = status["reason"].replace(WORKERS_START, problem)
+            _replace_reason(described, WORKERS_START, problem)
+        if NO_WORKERS in described["reason"] and (hint := self._plain_workers_hint()):
+            _replace_reason(described, NO_WORKERS, hint)
         if not self.controller.leading.is_held and described["desired"] == "running":
             for each in (described, *described["partitions"]):
                 state = "waiting" if each["state"] == "starting" else each["state"]
@@ -774,6 +774,11 @@ class Deployments:
         described |= {key: remark(name) for key, remark in self.remarks.items()}
         return with_stopped_waves(described)
 
+    def _plain_workers_hint(self) -> str:
+        if isinstance(self.cluster, DaskCluster) and not self.controller.machine.workers:
+            return self.cluster.plain_workers_hint
+        return ""
+
     def workers(self) -> dict[str, Any]:
         self.ensure_cluster()
         machine = self.controller.machine
@@ -781,7 +786,7 @@ class Deployments:
         return {
             "scheduler": self.cluster.scheduler,
             "dashboard": self.cluster.dashboard,
-            "problem": self.cluster.problem,
+            "problem": self.cluster.problem or self._plain_workers_hint(),
             "refused": [
                 {"name": name, "reason": each.why}
                 for name, each in sorted(machine.rejected.items())
@@ -966,3 +971,10 @@ def overridden_variables(flow: Iterable[Entry], environment: Mapping[str, str]) 
                     f'The environment variable {name} has no effect in {entry["type"]} "{label}", '
                     "whose own parameter takes precedence. Change or remove that parameter."
                 )
+
+
+def _replace_reason(described: dict[str, Any], reason: str, cause: str) -> None:
+    """Replace the planner's reason for waiting with a cause that only the cluster knows."""
+    for each in (described, *described["partitions"]):
+        for status in (each, each["condition"]):
+            status["reason"] = status["reason"].replace(reason, cause)

@@ -156,12 +156,17 @@ def describe_labels(labels: Mapping[str, str]) -> str:
     return ", ".join(f"{key}={value}" for key, value in sorted(labels.items()))
 
 
+def card_data(worker: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the card that a Dask worker sent when it registered, or later with its metrics."""
+    return worker.get(CARD_KEY) or worker.get("metrics", {}).get(CARD_KEY) or {}
+
+
 def read_cards(identity: Mapping[str, Any]) -> list[WorkerCard]:
     """Return the cards in a scheduler's identity; plain Dask workers have none."""
     cards = []
     for worker in identity.get("workers", {}).values():
-        data = worker.get(CARD_KEY)
-        if data is None:
+        data = card_data(worker)
+        if not data:
             continue
         try:
             cards.append(WorkerCard.from_json(data))
@@ -175,4 +180,4 @@ def read_cards(identity: Mapping[str, Any]) -> list[WorkerCard]:
 def unreserved(identity: Mapping[str, Any]) -> list[str]:
     """Return the addresses of the workers that accept work without labels."""
     workers = identity.get("workers", {}).items()
-    return [address for address, each in workers if not (each.get(CARD_KEY) or {}).get("reserved")]
+    return [address for address, each in workers if not card_data(each).get("reserved")]

@@ -127,6 +127,11 @@ class DaskCluster:
         others = (part.problem for part in (self._directory, self._embedded) if part is not None)
         return next(filter(None, (self._failure, own, *others)), "")
 
+    @property
+    def plain_workers_hint(self) -> str:
+        """The remedy if the scheduler has only workers that cannot host flows; else empty."""
+        return self._directory.plain_workers_hint if self._directory else ""
+
     async def run(self, on_cards: OnCards) -> None:
         try:
             if self._trust is not None:

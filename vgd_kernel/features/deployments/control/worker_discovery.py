@@ -8,7 +8,8 @@ import pickle
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.services.cluster.card import CARD_KEY, WorkerCard, read_cards
+from vgd_kernel.features.deployments.planner import NAMED_WORKERS
+from vgd_kernel.services.cluster.card import WorkerCard, card_data, read_cards
 from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.services.security.handshake_errors import tls_reason
 
@@ -50,6 +51,7 @@ class DaskDirectory:
         self._identity = identity
         self._refusals: list[tuple[WorkerCard, str]] = []
         self.problem = ""
+        self.plain_workers_hint = ""
         self.dashboard = ""
         self.ask_directly: Callable[[], dict[str, Any] | None] = lambda: None  # in this process
 
@@ -76,6 +78,7 @@ class DaskDirectory:
                 except (OSError, TimeoutError) as error:
                     if not self.problem:
                         logger.warning("No scheduler at %s: %s", self._scheduler, error)
+                    self.plain_workers_hint = ""
                     reason = tls_reason(error) or "no response"
                     self.problem = (
                         f"lost the connection to the Dask scheduler at {self._scheduler}: "
@@ -85,10 +88,27 @@ class DaskDirectory:
                 else:
                     self.problem = ""
                     self.dashboard = "" if own else dashboard_of(self._scheduler, identity)
+                    self.plain_workers_hint = _plain_workers_hint(identity)
                     on_cards(read_cards(identity))
                     refusals, self._refusals = self._refusals, []
                     await asyncio.gather(*(_log_refusal(scheduler, identity, *r) for r in refusals))
                 await asyncio.sleep(self._every_s)
+
+
+def _plain_workers_hint(identity: Mapping[str, Any]) -> str:
+    """Name a scheduler's workers and the remedy, if none of them can host flows."""
+    workers = identity.get("workers", {}).values()
+    if not workers or any(card_data(worker) for worker in workers):
+        return ""
+    names = sorted(str(worker["name"]) for worker in workers)
+    listed = ", ".join(names[:NAMED_WORKERS])
+    if len(names) > NAMED_WORKERS:
+        listed += f" and {len(names) - NAMED_WORKERS} more"
+    return (
+        f"the connected Dask workers ({listed}) cannot host flows yet. To enable them, run this "
+        "with a Dask client: from vgd_kernel.features.deployments.dask_plugin import "
+        "FlowHostPlugin; client.register_plugin(FlowHostPlugin())"
+    )
 
 
 async def _log_refusal(
@@ -101,7 +121,7 @@ async def _log_refusal(
     addresses = [
         address
         for address, worker in identity.get("workers", {}).items()
-        if worker.get(CARD_KEY, {}).get("token") == card.token
+        if card_data(worker).get("token") == card.token
     ]
     call = {
         "op": "run",
