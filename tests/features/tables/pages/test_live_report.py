@@ -153,6 +153,11 @@ async def test_a_new_password_disconnects_viewers_and_guesses_are_limited():
         site.run.send("oven", {"payload": f"It is {PASSWORD}"})
         browser = await site.visit(password=PASSWORD, headers=REMOTE)
         assert texts(await browser.view(texts)) == ["Oven It is [secret]"]
+        chart = {"data": [{"type": "bar", "x": [PASSWORD, "b"], "y": [1, 2]}], "layout": {}}
+        site.run.send("oven", {"payload": chart, "topic": PASSWORD})
+        view = await browser.view(lambda view: len(texts(view)) == 2)
+        assert view["rows"][0]["tiles"][1]["figure"]["data"][0]["x"] == ["[secret]", "b"]
+        assert PASSWORD not in str(browser.frames)
         for password in ("", *["wrong"] * 10, PASSWORD):
             browser = await site.visit(password=password)
             assert (await browser.socket.receive()).type == aiohttp.WSMsgType.CLOSE

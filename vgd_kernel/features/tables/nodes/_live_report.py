@@ -17,6 +17,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import SENDER
 from vgd_kernel.toolkit.llm.questions import DURABLE_PREFIX
 from vgd_kernel.toolkit.runtime.platform_context import observer_context, platform
+from vgd_kernel.toolkit.security.redaction import redact
 
 if TYPE_CHECKING:
     from vgd_kernel.features.tables.nodes.report import Report
@@ -133,7 +134,7 @@ class LiveReport:
             # the topic is the title already, unless the sender's name or columns are
             has_other_title = names.get(section["sender"]) or len(section["tiles"]) > 1
             shares_title = has_other_title and counts[section["sender"]] > 1
-            topic = section["topic"] if shares_title else ""
+            topic = redact(section["topic"]) if shares_title else ""
             footer = {"time": section["time"], "topic": topic}
             tiles += [Tile(**fields | footer) for fields in section["tiles"]]
         warnings = [warning for section in sections for warning in section["warnings"]]

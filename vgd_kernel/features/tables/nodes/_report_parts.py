@@ -31,8 +31,22 @@ class Part:
 
     def redacted(self) -> Part:
         """Return the part for a page's visitors, without the secrets that this process knows."""
-        tiles = [tile._replace(html=redact(tile.html)) for tile in self.tiles]
+        tiles = [
+            tile._replace(html=redact(tile.html), figure=_redacted(tile.figure))
+            for tile in self.tiles
+        ]
         return Part(self.sender, tiles, list(map(redact, self.warnings)))
+
+
+def _redacted(value: Any) -> Any:
+    """Return a copy of a chart's JSON without secrets."""
+    if isinstance(value, str):
+        return redact(value)
+    if isinstance(value, dict):
+        return {_redacted(key): _redacted(item) for key, item in value.items()}
+    if isinstance(value, list | tuple):
+        return list(map(_redacted, value))
+    return value
 
 
 def part_of(node: Report, msg: Mapping[str, Any], sender: str, name: str) -> Part:
