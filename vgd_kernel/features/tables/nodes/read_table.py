@@ -23,6 +23,7 @@ from vgd_kernel.features.tables.nodes._formats.options import (
 from vgd_kernel.features.tables.nodes._handover import convert_payload
 from vgd_kernel.features.tables.nodes._planning import scan_or_read
 from vgd_kernel.features.tables.nodes._sources import read_at_start
+from vgd_kernel.features.tables.nodes._submissions import submission_of
 from vgd_kernel.features.tables.nodes._table import SOURCE_COLOR, PandasCode, Table, counted
 from vgd_kernel.features.tables.nodes._table_files import (
     AS_TEXT,
@@ -427,6 +428,9 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
                 filename = name_to_read(filename, ctx.env, ctx.time(), locate)
             name = "" if _has_content(node, msg) else locate(filename)
             options = replace(options_of(node), progress=progress, guard=guard_of(ctx.service))
+            submission = submission_of(ctx)
+            if submission and submission.file_names and not name:  # the bytes may be an upload
+                options = replace(options, max_bytes=submission.max_unpacked_bytes)
             read = partial(_read_or_reuse, reuse, name, msg, options)
             reading = await scan_or_read(ctx, name, options, read)
         except FlowError as error:

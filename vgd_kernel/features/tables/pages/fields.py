@@ -87,16 +87,17 @@ class FormField(Item):
             raise EntryError("Select one of the choices.")
         return text
 
-    def read(self, upload: Upload) -> tuple[Any, list[str]]:
+    def read(self, upload: Upload, max_bytes: int) -> tuple[Any, list[str]]:
         """Return an upload as a table with its warnings, or as bytes. Call it in a thread.
 
         A ``file`` field has a table only if the file is named like one.
 
         Raises:
-            EntryError: It cannot be read as a table.
+            EntryError: It cannot be read as a table, or unpacks to more than ``max_bytes``.
         """
         from vgd_kernel.features.tables.nodes._formats.options import Options
         from vgd_kernel.features.tables.nodes._formats.reader import read_table  # heavy
+        from vgd_kernel.features.tables.nodes._formats.unpacked_size import TooLargeError
         from vgd_kernel.features.tables.nodes.read_table import TABLE_SUFFIXES
 
         is_named_table = upload.name.lower().endswith(TABLE_SUFFIXES)
@@ -108,7 +109,11 @@ class FormField(Item):
             with TemporaryDirectory(prefix="vgd-upload-") as folder:
                 path = Path(folder, name)
                 path.write_bytes(upload.content)
-                reading = read_table(str(path), Options())
+                reading = read_table(str(path), Options(max_bytes=max_bytes))
+        except TooLargeError:
+            raise EntryError(
+                f"This file unpacks to more than {max_bytes / 1e6:g} MB. Upload a smaller table."
+            ) from None
         except FlowError:
             raise EntryError(
                 "This file could not be read as a table. Upload a CSV, Excel or Parquet file."

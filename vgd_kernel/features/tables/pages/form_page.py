@@ -12,6 +12,7 @@ After ``{"form": …}``, the browser may send:
 from __future__ import annotations
 
 import asyncio
+import math
 import time
 from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from pathlib import PureWindowsPath
@@ -30,6 +31,9 @@ MAX_UNFINISHED = 10
 MAX_RESULTS = 100
 RESULT_S = 3600.0
 """Results are deleted after this time, or when there are `MAX_RESULTS` newer ones."""
+
+UNPACKED_FACTOR = 10
+"""A table may unpack to this many times the upload limit, which ordinary workbooks stay below."""
 
 UPLOAD_S = 600.0
 CHUNK_BYTES = 256 * 1024
@@ -74,6 +78,7 @@ class FormPage:
         self._fields = {field.name: field for field in fields}
         self._run, self._spawn = run, spawn
         self._max_upload_mb = max_upload_mb
+        self._max_unpacked_bytes = math.ceil(max_upload_mb * 1_000_000 * UNPACKED_FACTOR)
         self._rate = RateLimiter(per_minute, strict=True)
         self._unfinished = 0
         self._submissions: dict[str, Submission] = {}
@@ -134,7 +139,7 @@ class FormPage:
                 for name in uploaded:
                     content = await _receive_file(visitor, name, sizes[name])
                     uploads[name] = Upload(PureWindowsPath(values[name]).name, content)
-            submission = Submission(values)
+            submission = Submission(values, self._max_unpacked_bytes)
         except BaseException:
             self._unfinished -= 1
             raise
@@ -181,7 +186,9 @@ class FormPage:
 
     async def _read(self, submission: Submission, name: str, upload: Upload) -> None:
         try:
-            value, warnings = await asyncio.to_thread(self._fields[name].read, upload)
+            value, warnings = await asyncio.to_thread(
+                self._fields[name].read, upload, self._max_unpacked_bytes
+            )
         except EntryError as error:
             raise SubmissionError(_CHECK_FIELDS, {name: str(error)}) from None
         submission.values[name] = value

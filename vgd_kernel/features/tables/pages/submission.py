@@ -15,6 +15,7 @@ class Submission:
 
     Attributes:
         values: The value of each field by name; of an upload, its table or bytes.
+        max_unpacked_bytes: The size to which an uploaded table may unpack.
         file_names: The name of each uploaded file, by field.
         warnings: Those from reading the uploaded tables.
         reports: The views of the reports to show (`layout.view_of`), under any keys.
@@ -22,8 +23,9 @@ class Submission:
         token: The secret with which the visitor finds the submission after a lost connection.
     """
 
-    def __init__(self, values: dict[str, Any]) -> None:
+    def __init__(self, values: dict[str, Any], max_unpacked_bytes: int) -> None:
         self.values = values
+        self.max_unpacked_bytes = max_unpacked_bytes
         self.file_names: dict[str, str] = {}
         self.warnings: list[str] = []
         self.reports: dict[str, dict[str, Any]] = {}

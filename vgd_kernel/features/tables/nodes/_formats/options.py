@@ -57,6 +57,7 @@ class Options:
         joins_columns: Files may have different columns.
         file_column: The name of an added column with each row's file name.
         most_rows: A row limit for previews.
+        max_bytes: A lower limit for the unpacked size, which applies to all formats.
         storage: Arguments of fsspec's file system for S3.
         guard: Checks access to each file and host.
         progress: Receives progress messages; raising from it aborts the read.
@@ -83,6 +84,7 @@ class Options:
     storage: Mapping[str, Any] = field(default_factory=dict, repr=False)
     progress: Callable[[str], None] = lambda text: None
     guard: Guard = NO_GUARD
+    max_bytes: int | None = None
 
     def infers(self, column: str) -> bool:
         """Return whether the reader chooses a column's type."""

@@ -26,6 +26,7 @@ from vgd_kernel.features.tables.nodes._formats.partitions import (
     partition_values,
 )
 from vgd_kernel.features.tables.nodes._formats.script_reading import in_order
+from vgd_kernel.features.tables.nodes._formats.unpacked_size import TooLargeError, unpacked_bytes
 from vgd_kernel.system.http import httpx_tls, limited
 from vgd_kernel.system.live_files import first_bytes, is_side_file
 from vgd_kernel.system.paths import relative_path
@@ -118,8 +119,19 @@ def sources_of(location: str | bytes, scratch: Path, options: Options) -> Iterat
         files = [_download(location, scratch, options)]
     else:
         files = _remote(location, address[1].lower(), scratch, options)
+    total_bytes = 0
     for file in files:
-        yield from _unpacked(file, scratch, options)
+        for source in _unpacked(file, scratch, options):
+            if options.max_bytes:
+                total_bytes += unpacked_bytes(source.path)
+                if total_bytes > options.max_bytes:
+                    raise _too_large(file.name, options, " when decompressed")
+            yield source
+
+
+def _too_large(name: str, options: Options, when: str = "") -> TooLargeError:
+    limit = f"{options.max_bytes / 1e6:g} MB" if options.max_bytes else f"{MAX_BYTES // 2**30} GiB"
+    return TooLargeError(f"{name} is larger than {limit}{when}. Split the file.")
 
 
 def local_files(location: str, guard: Guard) -> list[Path]:
@@ -402,9 +414,8 @@ def _saved(
     name: str, origin: str, chunks: Iterable[bytes], scratch: Path, options: Options
 ) -> Source:
     path, size = scratch / str(len(list(scratch.iterdir()))), 0
-    too_large = TableError(f"{name} is larger than {MAX_BYTES // 2**30} GiB. Split the file.")
     with path.open("wb") as file:
-        for chunk in limited(chunks, MAX_BYTES, too_large):
+        for chunk in limited(chunks, options.max_bytes or MAX_BYTES, _too_large(name, options)):
             size += file.write(chunk)
             options.progress(f"{name}: {size / 1e6:,.0f} MB")
     return Source(name, path, origin)
@@ -420,10 +431,9 @@ def _unpacked(source: Source, scratch: Path, options: Options) -> Iterator[Sourc
                 source = replace(source, path=saved.path)
         elif start.startswith(b"PK\x03\x04"):
             with zipfile.ZipFile(source.path) as archive:
-                if sum(each.file_size for each in archive.infolist()) > MAX_BYTES:
-                    raise TableError(
-                        f"{source.name} is larger than {MAX_BYTES // 2**30} GiB when decompressed."
-                    )
+                size = sum(each.file_size for each in archive.infolist())
+                if size > (options.max_bytes or MAX_BYTES):
+                    raise _too_large(source.name, options, " when decompressed")
                 inside = archive.namelist()
                 names = [] if {"[Content_Types].xml", "mimetype"} & set(inside) else _tables(inside)
                 for name, constants in zip(names, partition_values(names), strict=True):
