@@ -179,7 +179,7 @@ class NodeContext(CooperationMixin):
 
     @property
     def has_time_limit(self) -> bool:
-        return self._components.has_time_limit
+        return self._components.has_time_limit and self.batch is None  # a batch has its own
 
     @property
     def run_id(self) -> str:
@@ -235,6 +235,10 @@ class NodeContext(CooperationMixin):
     @property
     def is_batch_step(self) -> bool:
         return self._components.plan.is_batch_step(self.id)
+
+    @property
+    def awaits_batch(self) -> bool:
+        return self.batch is None and self._components.plan.serves_only_batches(self.id)
 
     @property
     def batch(self) -> Batch | None:
@@ -402,11 +406,11 @@ class NodeContext(CooperationMixin):
 
     def env(self, name: str) -> Any:
         """Return an environment value, or UNDEFINED."""
-        return self._components.plan.environment.get(self._node.plan.entry, name)
+        return self._components.environment_of(self.id).get(self._node.plan.entry, name)
 
     def env_names(self) -> Iterable[str]:
         """Return the names of the environment values of all levels."""
-        return self._components.plan.environment.names(self._node.plan.entry)
+        return self._components.environment_of(self.id).names(self._node.plan.entry)
 
     @property
     def process_environment(self) -> Mapping[str, str]:

@@ -18,6 +18,7 @@ from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.execution.message_ends import MessageEnds
 from vgd_kernel.engine.execution.shared_state import SharedRunState
 from vgd_kernel.engine.planning.compile import Plan, Readers
+from vgd_kernel.engine.planning.environment import Environment
 from vgd_kernel.engine.planning.switch_shortcuts import OrderAnalysis
 from vgd_kernel.engine.reporting.event_dispatch import Reports
 from vgd_kernel.engine.scheduling.activity import Activity
@@ -60,6 +61,7 @@ class RunComponents:
         has_started_steps: The first steps have got their message.
         run_batch: Runs a batch for a source; see `PlatformContext.run_batch`.
         batches: The batch that is running, by the ID of each of its steps.
+        batch_environment: The variables of those steps.
     """
 
     run_id: str
@@ -97,3 +99,8 @@ class RunComponents:
     has_started_steps: bool = False
     run_batch: Callable[[str, Batch], Awaitable[BaseException | None]] = field(init=False)
     batches: Mapping[str, Batch] = field(default_factory=dict)
+    batch_environment: Environment = field(init=False)
+
+    def environment_of(self, id: str) -> Environment:
+        """Return the variables of a node, which include the parameters of its batch."""
+        return self.batch_environment if id in self.batches else self.plan.environment

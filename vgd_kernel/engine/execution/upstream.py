@@ -29,7 +29,8 @@ def upstream_of(components: RunComponents, id: str) -> dict[str, UpstreamNode]:
             nodes[id] = UpstreamNode(
                 label, config, tuple(enabled), id in senders, id in left_out, (*sorted(disabled),),
                 tuple(wires_of(entries[id])), id in plan.first_steps,
-                id in plans and plans[id].may_wait, partial(plan.environment.get, entries[id]),
+                id in plans and plans[id].may_wait,
+                partial(components.environment_of(id).get, entries[id]),
             )  # fmt: skip
             pending += enabled
     if plan.is_batch and not _is_fed_by_worker(components, nodes):

@@ -14,9 +14,11 @@ from vgd_kernel.engine.execution.run_components import RunComponents
 from vgd_kernel.engine.execution.upstream import is_working
 from vgd_kernel.engine.lifecycle.deployment import Change, Deployer, deploy
 from vgd_kernel.engine.lifecycle.starter import Starter
+from vgd_kernel.engine.planning.batch_parameters import with_parameters, without_parameters
 from vgd_kernel.engine.planning.batch_steps import BatchSteps
+from vgd_kernel.engine.planning.compile import Plan
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
-from vgd_kernel.model.errors import FlowError, NodeTimeoutError
+from vgd_kernel.model.errors import FlowError, NodeConfigError, NodeTimeoutError
 from vgd_kernel.model.message import Message
 from vgd_kernel.toolkit.runtime.platform_context import Batch
 
@@ -42,26 +44,46 @@ class BatchRunner:
     async def run(self, source: str, batch: Batch) -> BaseException | None:
         components = self._components
         async with self._turn:
-            async with self._deployer.lock:
-                steps = components.plan.batch_steps[source]
-                await self._restart(steps.all)
-            components.batches = dict.fromkeys(steps.all, batch)
             try:
+                steps = await self._prepare(source, batch)
                 async with asyncio.timeout(batch.timeout_s):
                     failure = await self._run_steps(source, steps, batch)
+            except (FlowError, NodeConfigError) as error:  # a step does not take its parameters
+                return error
             except TimeoutError:
                 failure = NodeTimeoutError(f"The steps took more than {batch.timeout_s:g} s.")
             finally:
                 components.batches = {}
             if failure is not None:
                 components.shared_state.cancel(batch.msg["_msgid"])
-                async with self._deployer.lock:
-                    await self._restart(steps.downstream)  # ends what still works or waits
+            await self._clean_up(steps, has_failed=failure is not None)
             return failure
 
-    async def _restart(self, ids: Collection[str]) -> None:
+    async def _prepare(self, source: str, batch: Batch) -> BatchSteps:
+        """Restart a source's steps with the parameters of a batch, and return them."""
+        components = self._components
+        async with self._deployer.lock:
+            steps = components.plan.batch_steps[source]
+            plan = with_parameters(components.plan, steps.all, batch)
+            components.batch_environment = plan.environment.with_parameters(batch.parameters)
+            components.batches = dict.fromkeys(steps.all, batch)
+            await self._restart(plan, steps.all)
+        return steps
+
+    async def _clean_up(self, steps: BatchSteps, *, has_failed: bool) -> None:
+        """Take a batch's parameters out of its steps, and end what a failure has left waiting."""
+        async with self._deployer.lock:
+            before = self._components.plan
+            plan = without_parameters(before, steps.all)
+            ids = {id for id, node in plan.nodes.items() if node is not before.nodes[id]}
+            if has_failed:
+                ids |= steps.downstream
+            if ids:
+                await self._restart(plan, ids)
+
+    async def _restart(self, plan: Plan, ids: Collection[str]) -> None:
         """Restart steps without their state, their messages and their questions to users."""
-        components, plan = self._components, self._components.plan
+        components = self._components
         for question in components.shared_state.open_questions():
             if question.node in ids:
                 components.shared_state.cancel(str(question.msg.get("_msgid")))

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from itertools import chain
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.document.wiring import reachable
 
@@ -18,7 +18,8 @@ class BatchSteps:
     """The nodes of one source's batches, by ID. Those that a stream feeds belong to no batch.
 
     Attributes:
-        downstream: The nodes after the source, and after the *catch* nodes that hear them.
+        downstream: The nodes after the source, and after the *catch* nodes that hear them,
+            including those behind a *link call*.
         all: Those, and the branches that they join, such as a table to look values up in.
         first: The steps that begin these branches, and do not send by themselves.
     """
@@ -39,6 +40,9 @@ def batch_steps(nodes: Mapping[str, NodePlan]) -> dict[str, BatchSteps]:
     for id, targets in receivers.items():
         for target in targets:
             senders[target].append(id)
+    calls = _link_calls(nodes)
+    for id, targets in calls.items():
+        receivers[id] += targets
     listeners = {id for id, config in configs.items() if config.listens_or_repeats()} - sources
     lasting = {id for id, config in configs.items() if getattr(config, "outlasts_batches", False)}
     streamed = set(reachable(listeners, receivers.__getitem__))
@@ -55,14 +59,39 @@ def batch_steps(nodes: Mapping[str, NodePlan]) -> dict[str, BatchSteps]:
             config.can_be_first_step() or config.ignores_message() or config.spec.button == "press"
         )
 
+    def after(ids: Iterable[str]) -> frozenset[str]:
+        return frozenset(reachable(ids, receivers.__getitem__)) - shared
+
     steps = {}
     for source in sources:
-        catches = _own_catches(nodes, nodes[source].container, streamed)
-        downstream = frozenset(reachable([source, *catches], receivers.__getitem__)) - shared
+        tabs = {nodes[id].container for id in (source, *after([source]))}
+        catches = [id for tab in tabs for id in _own_catches(nodes, tab, streamed)]
+        downstream = after([source, *catches])
         joined = frozenset(reachable(filter(joins, downstream), senders.__getitem__)) - shared
         first = tuple(sorted(filter(needs_message, joined)))
-        steps[source] = BatchSteps(downstream, downstream | joined, first)
+        called = after(target for id in joined for target in calls.get(id, ()))
+        steps[source] = BatchSteps(downstream, downstream | joined | called, first)
     return steps
+
+
+def _link_calls(nodes: Mapping[str, NodePlan]) -> dict[str, list[str]]:
+    """Return the *link in* nodes that each *link call* may call."""
+
+    def returns(id: str) -> bool:
+        following = (nodes[each] for each in reachable([id], lambda at: chain(*nodes[at].wires)))
+        return any(n.type == "link out" and n.entry.get("mode") == "return" for n in following)
+
+    calls = {}
+    link_ins = [id for id, node in nodes.items() if node.builtin_type == "link in"]
+    for id, node in nodes.items():
+        if node.builtin_type != "link call":
+            continue
+        config: Any = node.config
+        if config.linkType == "dynamic":
+            calls[id] = list(filter(returns, link_ins))
+        else:
+            calls[id] = [target for target in config.links[:1] if target in link_ins]
+    return calls
 
 
 def _own_catches(nodes: Mapping[str, NodePlan], tab: str, streamed: set[str]) -> list[str]:

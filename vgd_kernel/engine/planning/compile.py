@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Collection, Container, Iterable, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
+from itertools import chain
 from typing import Any, cast
 
 import msgspec
@@ -28,7 +29,7 @@ from vgd_kernel.model.document.first_steps import first_steps
 from vgd_kernel.model.document.graphs import cut_graphs
 from vgd_kernel.model.document.queue_limits import check_limits
 from vgd_kernel.model.document.step_settings import NO_SETTINGS, StepSettings, step_settings
-from vgd_kernel.model.document.wiring import wires_of
+from vgd_kernel.model.document.wiring import reachable, wires_of
 from vgd_kernel.model.errors import NodeConfigError, Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
@@ -142,6 +143,13 @@ class Plan:
 
     def is_batch_step(self, id: str) -> bool:
         return any(id in steps.all for steps in self.batch_steps.values())
+
+    def serves_only_batches(self, id: str) -> bool:
+        """Return whether a node and all nodes after it are steps of batches."""
+        if not self.is_batch_step(id):
+            return False
+        following = reachable([id], lambda each: chain(*self.nodes[each].wires))
+        return all(map(self.is_batch_step, following))
 
     def listeners(self) -> set[str]:
         """Return the IDs of the nodes that listen or repeat. A flow without any is a batch."""

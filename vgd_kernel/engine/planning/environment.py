@@ -158,8 +158,14 @@ class Environment:
         process: The outermost level.
     """
 
-    def __init__(self, flow: Expanded, process: Mapping[str, str]) -> None:
+    def __init__(
+        self,
+        flow: Expanded,
+        process: Mapping[str, str],
+        parameters: Mapping[str, Any] | None = None,
+    ) -> None:
         self._flow = flow
+        self._parameters = parameters or {}
         self.process = process
         shared = [
             pair
@@ -170,6 +176,10 @@ class Environment:
         ]
         self._top = Scope({}, shared, Scope(dict(process), (), None))
         self._scopes: dict[str, Scope] = {}
+
+    def with_parameters(self, parameters: Mapping[str, Any]) -> Environment:
+        """Return an environment in which every tab has some values, which are never evaluated."""
+        return Environment(self._flow, self.process, parameters)
 
     def scope(self, entry: Entry) -> Scope:
         """Return the level that contains a node or group."""
@@ -246,6 +256,7 @@ class Environment:
             entry = container.entry
             if container.parent is None:
                 names = {"NR_FLOW_ID": id, "NR_FLOW_NAME": entry.get("label", UNDEFINED)}
+                names = {**self._parameters, **names}
                 parent = self._top
             else:
                 facts = {"ID": id, "NAME": entry.get("name", UNDEFINED), "PATH": self._path(entry)}

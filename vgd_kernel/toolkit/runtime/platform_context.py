@@ -51,12 +51,16 @@ class Batch:
         subject: What the steps work for, such as the submission of a form.
         timeout_s: The time limit, which does not count the wait for earlier batches.
         on_progress: Gets the numbers of finished steps and of all steps.
+        parameters: Variables that only the steps have, and only during this batch.
+        free_text: The names of the parameters that can be any text, and must not become code.
     """
 
     msg: Message
     subject: object
     timeout_s: float
     on_progress: Callable[[int, int], None]
+    parameters: Mapping[str, Any]
+    free_text: Collection[str]
 
 
 class PlatformContext(Context, Protocol):
@@ -117,6 +121,10 @@ class PlatformContext(Context, Protocol):
     @property
     def is_batch_step(self) -> bool:
         """Whether this node is a step of some node's `run_batch`."""
+
+    @property
+    def awaits_batch(self) -> bool:
+        """Whether only batches use what this node sends, and none of them runs now."""
 
     @property
     def batch(self) -> Batch | None:

@@ -283,3 +283,149 @@ async def test_uploads_and_rates_have_limits():
         assert not any(["token" in frame.json() async for frame in browser.socket])
         assert (await submit(site, orders=("a.bin", bytes(1000))))["state"] == "done"
         assert "too many" in (await send(site, orders=("a.bin", b"a"))).state["refused"]
+
+
+@pytest.fixture
+def sales(folder):
+    (folder / "sales.csv").write_text("region,amount\nNorth,1\nSouth,2\nSouth,30\n")
+    return node("read", "read table", "step", path="sales.csv")
+
+
+async def shown(site, **values):
+    view = await submit(site, **values)
+    assert view["state"] == "done", site.logs("warn", "error")
+    return " ".join(texts(view["reports"][0]))
+
+
+@pytest.mark.parametrize(
+    "step",
+    [
+        {"mode": "expression", "expression": 'region = env("name")'},
+        {"rules": [{"column": "region", "value": "${name}"}]},
+        {"type": "pipe", "code": "def handle(df):\n    return df[df.region == env('name')]"},
+    ],
+)
+async def test_entries_reach_table_steps_as_values(sales, step):
+    async with serving(
+        form("read"),
+        sales,
+        node("step", "filter rows", "page") | step,
+        node("page", "report", title="${name}"),
+        environment={"name": "North", "OTHER": "North"},
+    ) as site:
+        assert await shown(site, name="South") == "region amount South 2 South 30"
+        assert await shown(site, name="North") == "region amount North 1"
+        for text in ("x' or 'a' = 'a", "region", "${OTHER}", 'env("OTHER")', "${secret:a}"):
+            (report,) = (await submit(site, name=text))["reports"]
+            assert report["title"] == text
+            assert "North" not in str(report)
+        msgs = []
+        site.run.tap("page", msgs.append)
+        site.run.send("read", {})  # outside of a submission, the flow's own value applies
+        await until(lambda: msgs)
+        assert list(msgs[0]["payload"]["region"]) == ["North"]
+
+
+@pytest.mark.parametrize(
+    "step",
+    [
+        {"mode": "expression", "expression": 'env("n") is null or amount >= env("n")'},
+        {"rules": [{"column": "amount", "test": ">=", "value": "${n}"}]},
+    ],
+)
+async def test_an_optional_number_filters_only_if_it_is_entered(sales, step):
+    async with serving(
+        form("read", fields=[{"name": "n", "type": "number", "required": False}]),
+        sales,
+        node("step", "filter rows", "page", **step),
+        node("page", "report"),
+    ) as site:
+        assert await shown(site, n="4") == "region amount South 30"
+        assert await shown(site) == "region amount North 1 South 2 South 30"
+
+
+async def test_an_entry_is_part_of_a_path_even_in_a_joined_branch(folder, sales):
+    (folder / "boss-a.csv").write_text("region,boss\nNorth,Ada\nSouth,Ben\n")
+    async with serving(
+        form("read"),
+        sales,
+        node("bosses", "read table", "step", path="boss-${name}.csv"),
+        node("step", "join tables", "out", right="bosses"),
+        node("out", "write table", path="for-${name}.csv"),
+    ) as site:
+        await site.run.idle()
+        assert (await submit(site, name="a"))["downloads"] == ["for-a.csv"]
+        assert site.logs("warn", "error") == []
+        for text in ("../a", "*"):
+            assert (await submit(site, name=text))["state"] == "failed"
+            assert "not allowed inside a path" in site.logs("warn")[-1]
+        assert (await submit(site, name="a"))["state"] == "done"
+    assert list(pd.read_csv("for-a.csv")["boss"]) == ["Ada", "Ben", "Ben"]
+
+
+@pytest.mark.parametrize(
+    ("type", "field", "text"), [("sql", "query", "SELECT 30"), ("read table", "path", "sales.csv")]
+)
+async def test_a_choice_may_be_a_whole_query_or_path_but_free_text_may_not(
+    sales, type, field, text
+):
+    steps = node("step", type, "page", **{field: "${name}"}), node("page", "report")
+    async with serving(form("step"), *steps) as site:
+        assert (await submit(site, name=text))["state"] == "failed"
+        assert f'cannot replace the field "{field}"' in site.logs("warn")[-1]
+    choice = {"name": "name", "type": "choice", "choices": [text]}
+    async with serving(form("step", fields=[choice]), *steps) as site:
+        assert "30" in await shown(site, name=text)
+
+
+async def test_sql_has_no_default_limits_and_a_report_waits_for_a_slow_or_retried_step():
+    query = "WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n WHERE i < 100000) "
+    count = (
+        "if not context.get('tried'):\n    context.set('tried', True)\n    raise ValueError\n"
+        "return {'payload': len(msg['payload'])}"
+    )
+    async with serving(
+        form("rows", "page"),
+        node("rows", "sql", "count", query=query + "SELECT i FROM n"),
+        node("count", "python", "page", code=count, y=9, vgd={"retries": 1, "retryDelay": 0.1}),
+        node("page", "report", wait=0),
+    ) as site:
+        assert await shown(site, name="a") == "100,001 name a"
+        assert "No data" not in str(site.logs("warn"))
+
+
+@pytest.mark.parametrize("link_type", ["static", "dynamic"])
+async def test_nodes_behind_a_link_call_keep_nothing_of_another_visitor(link_type):
+    remember = (
+        "assert env('name') != 'bad'\n"
+        "msg['payload'] = (context.get('names') or '') + env('name')\n"
+        "context.set('names', msg['payload'])\nreturn msg"
+    )
+    async with serving(
+        form("aim"),
+        node("aim", "python", "call", code="return msg | {'target': 'in'}"),
+        node("call", "link call", "page", links=["in"], linkType=link_type, timeout="86400"),
+        node("in", "link in", "remember"),
+        node("remember", "python", "back", code=remember),
+        node("back", "link out", mode="return"),
+        node("page", "report"),
+    ) as site:
+        assert [await shown(site, name=name) for name in ("Ada", "Ben")] == ["Ada", "Ben"]
+        assert (await submit(site, name="bad"))["state"] == "failed"
+
+
+@pytest.mark.parametrize("name", ["a.csv.gz", "a.csv.zip", "a.parquet", "a.feather"])
+@pytest.mark.parametrize("type", ["table", "bytes"])
+async def test_an_upload_may_unpack_to_ten_times_the_upload_limit(folder, name, type):
+    def upload(rows):
+        table = pd.DataFrame({"n": [1234567] * rows})
+        getattr(table.set_index("n") if "csv" in name else table, f"to_{name.split('.')[1]}")(name)
+        return name, (folder / name).read_bytes()
+
+    targets = ["read"] if type == "bytes" else []
+    source = form(*targets, fields=[{"name": "orders", "type": type}], max_upload_mb=0.004)
+    async with serving(source, node("read", "read table")) as site:
+        assert (await submit(site, orders=upload(4000)))["state"] == "done"
+        view = await submit(site, orders=upload(6000))
+        assert view["state"] == "failed"
+        assert "than 0.04 MB" in str([view["errors"], site.logs("warn")])

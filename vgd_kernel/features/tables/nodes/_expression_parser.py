@@ -135,7 +135,11 @@ def with_variables(text: str, lookup: Callable[[str], Any]) -> str:
     def constant(match: re.Match[str]) -> str:
         if match["due_date"]:
             return _due_date(lookup(DUE_TIME_VARIABLE)) or match[0]
-        value = lookup(match["variable"][1:-1]) if match["variable"] else None
+        if not match["variable"]:
+            return match[0]
+        value = lookup(match["variable"][1:-1])
+        if value is None:  # such as an empty field of a form
+            return "(null)"
         if isinstance(value, str):
             return "'" + value.replace("'", "''") + "'"
         return f"({value})" if isinstance(value, int | float) else match[0]

@@ -25,7 +25,7 @@ def read_at_start(
             ctx.error(error, msg)  # with a message, so that catch nodes get it
 
     def begin() -> None:
-        if platform(ctx).senders:
+        if platform(ctx).senders or platform(ctx).awaits_batch:
             ctx.report_ready()
         else:
             ctx.spawn(read({"_msgid": ctx.new_id()}))

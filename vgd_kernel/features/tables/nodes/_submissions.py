@@ -35,7 +35,10 @@ async def run_submission(node: FormSource, ctx: Context, submission: Submission)
 
     msg = await _message_of(node, submission)
     reference = msg["_msgid"] = ctx.new_id()
-    failure = await platform(ctx).run_batch(Batch(msg, submission, node.timeout_s, show_progress))
+    parameters = dict(msg.get("params", {}))
+    free_text = [field.name for field in node.fields if field.type == "text"]
+    batch = Batch(msg, submission, node.timeout_s, show_progress, parameters, free_text)
+    failure = await platform(ctx).run_batch(batch)
     if failure is not None:
         ctx.log(f"Submission {reference} failed: {failure}", level="warn")
         text = _for_visitor(failure, has_upload=bool(submission.file_names))

@@ -215,6 +215,7 @@ class FilterRows(TableStep):
         },
     )
     terms: ClassVar[Sequence[Term]] = TERMS
+    free_text_fields: ClassVar[Sequence[str]] = ("rules",)
 
     action: Literal["keep", "drop"] = Field(default="keep", title="Matching rows")
     mode: Literal["rules", "expression"] = Field(default="rules", title="Match by")

@@ -36,8 +36,8 @@ class FormSource(PageNode):
 
     **Output**: `payload` has the values by name, or the upload if there is exactly one file field.
     An uploaded table is read as by *read table*, and any other file is bytes. `msg.params` has the
-    values without the files, which *sql* takes as `:name`. Files that you write to
-    `msg.download_folder` become downloads.
+    values without the files, which steps take as `env("name")`, `${name}` or, in *sql*, `:name`.
+    Files that you write to `msg.download_folder` become downloads.
     """
 
     spec = NodeSpec(

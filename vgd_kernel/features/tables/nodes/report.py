@@ -113,6 +113,7 @@ class Report(PageNode):
     is_repeatable: ClassVar[bool] = True
     matches_ids: ClassVar[bool] = True
     knows_senders: ClassVar[bool] = True
+    free_text_fields: ClassVar[Sequence[str]] = ("title",)
 
     text: Text = code_field(title="Introduction", language="markdown")
     columns: int = Field(default=2, ge=1, le=4, title="Sections per row")
@@ -247,7 +248,16 @@ class SectionCollector:
             self._stop_timer()
             self._is_complete = not silent
             delay_s = self._node.wait if silent else SETTLE_S
-            self._timer = self._ctx.after(delay_s, lambda: self._ctx.spawn(self._publish(msg)))
+            self._timer = self._ctx.after(delay_s, self._end_wait, msg)
+
+    def _end_wait(self, last: Message) -> None:
+        """Publish the page, unless a submission's slow step may still send its section."""
+        ctx = self._ctx
+        may_wait = ctx.batch is not None and not self._is_complete
+        if may_wait and ctx.is_working(ctx.upstream().keys() - {ctx.id}):
+            self._timer = ctx.after(SETTLE_S, self._end_wait, last)
+        else:
+            ctx.spawn(self._publish(last))
 
     def _stop_timer(self) -> None:
         if self._timer is not None:

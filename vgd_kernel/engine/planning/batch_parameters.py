@@ -1,0 +1,75 @@
+"""Gives the steps of a batch its parameters, such as the entries of a form.
+
+They are variables of every tab, as a job's parameters are. But a field that is only ``${NAME}``
+may be code, a query or a whole path, so free text replaces it only if the node's class lists the
+field in ``free_text_fields``.
+"""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Collection
+from dataclasses import replace
+from functools import partial
+
+from vgd_kernel.engine.planning.compile import NodePlan, Plan
+from vgd_kernel.engine.planning.environment import Environment
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.flow import Entry
+from vgd_kernel.toolkit.runtime.platform_context import Batch
+
+
+def with_parameters(plan: Plan, steps: Collection[str], batch: Batch) -> Plan:
+    """Return a plan whose steps have a batch's parameters.
+
+    Raises:
+        FlowError: Free text would replace a field that does not take it.
+        NodeConfigError: A value does not suit its field.
+    """
+    environment = plan.environment.with_parameters(batch.parameters)
+    field_values = {name: "" if it is None else it for name, it in batch.parameters.items()}
+    for_fields = plan.environment.with_parameters(field_values)
+    # a field that changes with the free text depends on it, even by way of other variables
+    other_texts = dict.fromkeys(batch.free_text, secrets.token_hex())
+    with_other_texts = plan.environment.with_parameters(field_values | other_texts)
+    nodes = dict(plan.nodes)
+    for id in steps:
+        if nodes[id].config is not None:
+            raw = plan.flow.nodes[id]
+            entry = for_fields.substituted(raw)
+            _check_free_text(nodes[id], entry, with_other_texts.substituted(raw))
+            nodes[id] = _reconfigured(nodes[id], entry, environment)
+    return replace(plan, nodes=nodes)
+
+
+def without_parameters(plan: Plan, steps: Collection[str]) -> Plan:
+    """Return a plan whose steps have the flow's own values again. Unchanged nodes are reused."""
+    nodes = dict(plan.nodes)
+    for id in nodes.keys() & steps:
+        if nodes[id].config is not None:
+            entry = plan.environment.substituted(plan.flow.nodes[id])
+            nodes[id] = _reconfigured(nodes[id], entry, plan.environment)
+    return replace(plan, nodes=nodes)
+
+
+def _check_free_text(node: NodePlan, entry: Entry, with_other_texts: Entry) -> None:
+    allowed = getattr(node.config, "free_text_fields", ())
+    for field, value in entry.items():
+        if field not in allowed and value != with_other_texts[field]:
+            raise FlowError(
+                f'A visitor\'s text cannot replace the field "{field}" of "{node.label}". Offer '
+                'choices in the form, or use the text as a value: env("name") in a formula, :name '
+                "in SQL, or ${name} as part of a path."
+            )
+
+
+def _reconfigured(node: NodePlan, entry: Entry, environment: Environment) -> NodePlan:
+    assert node.config is not None
+    cls = type(node.config)
+    entry = {**cls._with_variables(entry, partial(environment.get, entry)), "type": node.type}
+    if entry == node.entry:
+        return node
+    # not through `ConfigCache`, which would register what a visitor types as secrets
+    if not cls.follows_node_red():
+        cls.parse(entry)  # raises where `load` would fall back to a default
+    return replace(node, entry=entry, config=cls.load(entry))
