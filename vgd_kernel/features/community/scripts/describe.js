@@ -226,7 +226,7 @@ function* registrations(code, isWanted) {
   for (const match of code.matchAll(/RED\.nodes\.registerType\(\s*(["'])(.+?)\1/g)) {
     if (!isWanted(match[2])) continue;
     // The call ends at the first parenthesis with which it compiles.
-    for (let end = match.index; (end = code.indexOf(')', end) + 1); ) {
+    for (let end = match.index; (end = code.indexOf(')', end) + 1);) {
       const call = code.slice(match.index, end);
       try {
         vm.compileFunction(call);
