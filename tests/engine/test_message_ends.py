@@ -26,6 +26,24 @@ def test_each_item_of_a_map_ends_alone_although_code_handles_the_others():
     assert all(UNWIRED in str(error) for error in results[1::2])
 
 
+@pytest.mark.parametrize(("count", "check_all"), [(1, True), (2, True), (2, False)])
+def test_a_message_that_matches_no_rule_ends_its_call(count, check_all):
+    flow = Flow()
+    rules = [msg.payload == number for number in range(count)]
+    flow.gather(*flow.inject().switch(*rules, check_all=check_all, name="known")).debug()
+    matched, unmatched = flow.map([0, 7], errors="return")
+    assert matched == 0
+    assert 'matched no rule of node "known"' in str(unmatched)
+
+
+def test_a_copy_that_matches_another_switch_still_responds():
+    flow = Flow()
+    source = flow.inject()
+    negative = source.change(topic="a").switch(msg.payload < 0)
+    flow.gather(source.switch(msg.payload > 0), negative).debug()
+    assert flow.map([1, -1]) == [1, -1]
+
+
 @pytest.mark.parametrize("wired", [0, 1])
 def test_a_copy_on_another_output_still_responds(wired):
     flow = Flow()

@@ -1,11 +1,11 @@
-"""Notices when the last copy of a caller's message leaves by an unwired output.
+"""Notices when the last copy of a caller's message leaves by an unwired output, or matches no rule.
 
 A message is followed only through nodes that declare ``passes_once``: they send it in one step,
 or not at all, and keep nothing of it. Any other node could respond later, as a function does that
 stores ``msg.res``, so a message that reaches one is forgotten and its caller waits as usual.
 
-Ports are observed only while a message is followed, and none is followed unless it can reach an
-unwired output. Other flows pay one lookup for each call, and nothing for a hop.
+Ports are observed only while a message is followed, and none is followed unless it can reach
+such an end. Other flows pay one lookup for each call, and nothing for a hop.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Node
 
 MAX_FOLLOWED = 10_000
-"""A request that matches no rule of a switch never ends, so the oldest ones are forgotten."""
+"""A request that a node drops without a report never ends, so the oldest ones are forgotten."""
 
 
 class _Components(Protocol):
@@ -46,13 +46,13 @@ class _Trail:
         stops: The nodes at which it is forgotten: the caller's output, and those that had a copy
             before, because two copies in one node cannot be told apart.
         holders: The nodes that have a copy and have not sent it yet.
-        exit: The last unwired output that a copy took, as a node and a port number.
+        exit: Where the last copy ended: a node, and its unwired port or None if no rule matched.
     """
 
     on_end: Callable[[str], None]
     stops: set[str]
     holders: set[str]
-    exit: tuple[RunningNode, int] | None = None
+    exit: tuple[RunningNode, int | None] | None = None
 
 
 @dataclass(slots=True)
@@ -96,7 +96,7 @@ class MessageEnds:
         if key not in self._may_end:
             configs = (plan.config for plan in self._plan.nodes.values())
             is_exempt = is_request and all(map(_is_from_node_red, configs))
-            self._may_end[key] = not is_exempt and self._reaches_unwired_output(start)
+            self._may_end[key] = not is_exempt and self._reaches_end(start)
         return self._may_end[key]
 
     def follow(
@@ -114,6 +114,17 @@ class MessageEnds:
                 port.observe(observer, is_attached=False)
             self._observers.clear()
             self._observed.clear()
+
+    def unmatched(self, node: RunningNode, msg: Message) -> None:
+        """End the copy that has matched no rule of a node."""
+        if not self._trails:
+            return
+        msgid = str(msg.get("_msgid"))
+        trail = self._trails.get(msgid)
+        if trail is not None and node.id in trail.holders:
+            trail.holders.remove(node.id)
+            trail.exit = node, None
+            asyncio.get_running_loop().call_soon(self._end, msgid)
 
     def connected(self, node: RunningNode) -> None:
         """Observe the new ports of a node that starts with its first message, or restarts."""
@@ -179,11 +190,14 @@ class MessageEnds:
             return node.type.startswith(SUBFLOW_PREFIX)
         return bool(getattr(config, "passes_once", config.spec.passes_through))
 
-    def _reaches_unwired_output(self, start: str) -> bool:
+    def _reaches_end(self, start: str) -> bool:
         def ports(id: str) -> Sequence[Sequence[str]]:
             return self._components.nodes[id].plan.wires if self._passes_once(id) else ()
 
         region = reachable([start], lambda id: [to for wires in ports(id) for to in wires])
+        configs = (self._components.nodes[id].plan.config for id in region if ports(id))
+        if any(getattr(config, "may_not_match", False) for config in configs):
+            return True
         return not all(wires for id in region for wires in ports(id))
 
 
@@ -193,7 +207,12 @@ def _is_from_node_red(config: Node | None) -> bool:
     return config.follows_node_red()
 
 
-def _explanation(node: RunningNode, port: int) -> str:
+def _explanation(node: RunningNode, port: int | None) -> str:
+    if port is None:
+        return (
+            f'The message matched no rule of node "{node.display_name}". Add an "otherwise" rule, '
+            "and wire it to a node that leads to the response."
+        )
     names = getattr(node.plan.config, "branch_names", ())
     output = f'the output "{names[port]}"' if port < len(names) else f"output {port + 1}"
     return (

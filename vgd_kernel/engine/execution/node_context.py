@@ -453,6 +453,9 @@ class NodeContext(CooperationMixin):
         self._components.reports.uncaught.append(call)
         self.on_close(lambda: self._components.reports.uncaught.remove(call))
 
+    def report_no_match(self, msg: Message) -> None:
+        self._components.message_ends.unmatched(self._node, msg)
+
     def on_request_end(self, msg: Message, call: Callable[[Message, str], None]) -> None:
         ends = self._components.message_ends
         if ends.may_end(self.id, is_request=True):

@@ -251,6 +251,9 @@ class CooperationMixin:
         """Report that this node does not work."""
         self.commons.readiness.fault(self._ctx.id, cause)
 
+    def report_no_match(self, msg: Message) -> None:
+        """Do nothing: without an engine no caller waits."""
+
     def on_request_end(self, msg: Message, call: Callable[[Message, str], None]) -> None:
         """Do nothing: without an engine there are no wires."""
 

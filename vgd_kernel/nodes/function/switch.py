@@ -39,6 +39,7 @@ from vgd_kernel.toolkit.js.values import (
     to_text,
     type_name,
 )
+from vgd_kernel.toolkit.runtime.platform_context import PlatformContext, platform
 from vgd_kernel.toolkit.values.typed_inputs import Evaluate, compile_input, parse_json, raising
 
 _COUNTS = ["flow", "global", "num", "jsonata", "env"]
@@ -300,6 +301,10 @@ class Switch(Node):
     def passes_once(self) -> bool:
         return self.only_reads
 
+    @cached_property
+    def may_not_match(self) -> bool:
+        return all(rule.t != "else" for rule in self.rules)
+
     def start(self, ctx: Context) -> Receive | None:
         """Compile the rules, and choose the fastest handler that supports them."""
         try:
@@ -314,7 +319,7 @@ class Switch(Node):
         jsonata = self.propertyType == "jsonata"
         first_only = self.checkall == "false"
         if not waits and not jsonata and stands_alone(self.rules):
-            return single(value_of, tests[0], ctx)
+            return single(value_of, tests[0], platform(ctx))
         if not waits and not jsonata and first_only and stops_early(self.rules):
             return first(value_of, self.rules, tests, ctx)
         match = matcher(ctx, self.rules, tests, first_only=first_only)
@@ -613,6 +618,8 @@ def sender(ctx: Context) -> Route:
             outputs[hits[0]](msg)
         elif hits:
             emit([msg if port in hits else None for port in range(tried)])
+        else:
+            platform(ctx).report_no_match(msg)
 
     return send
 
@@ -686,6 +693,8 @@ def first(
             return
         if hit >= 0:
             outputs[hit](msg)
+        else:
+            platform(ctx).report_no_match(msg)
 
     return receive
 
@@ -694,7 +703,7 @@ def _always(value: Any, msg: Message) -> bool:
     return True
 
 
-def single(value_of: Evaluate, test: Test, ctx: Context) -> Receive:
+def single(value_of: Evaluate, test: Test, ctx: PlatformContext) -> Receive:
     """Return the handler for a switch with a single rule: the fast path."""
 
     # Default arguments, not closure cells: fewer objects to load when the CPU cache is cold.
@@ -703,7 +712,7 @@ def single(value_of: Evaluate, test: Test, ctx: Context) -> Receive:
         value_of: Evaluate = value_of,
         test: Test = test,
         send: Send = ctx.send,
-        ctx: Context = ctx,
+        ctx: PlatformContext = ctx,
     ) -> None:
         try:
             value = value_of(msg)
@@ -716,6 +725,8 @@ def single(value_of: Evaluate, test: Test, ctx: Context) -> Receive:
             return
         if hit:
             send(msg)
+        else:
+            ctx.report_no_match(msg)
 
     return receive
 

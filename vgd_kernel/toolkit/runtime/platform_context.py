@@ -245,6 +245,12 @@ class PlatformContext(Context, Protocol):
     def on_uncaught(self, call: Callable[[str, Message], None]) -> None:
         """Register a callback for ``(text, message)`` of the run's uncaught errors."""
 
+    def report_no_match(self, msg: Message) -> None:
+        """Report a message that matches no rule, so that its caller need not wait.
+
+        The node must declare ``passes_once`` and ``may_not_match``.
+        """
+
     def on_request_end(self, msg: Message, call: Callable[[Message, str], None]) -> None:
         """Call back with ``(message, reason)`` if a request's message ends at an unwired output.
 
