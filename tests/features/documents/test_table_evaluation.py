@@ -50,6 +50,8 @@ def test_two_columns_are_scored_side_by_side_with_their_cost(tmp_path):
     assert bars.name == "a: 50.0% correct, 1 unanswered, cost 0.25"
     assert other_bars.name == "b: 75.0% correct"
     assert (matrix.x, matrix.z) == (("bug", "billing", "(no answer)"), ([1, 1, 1], [0, 1, 0]))
+    [totals] = go.Figure(msg["figure"]["layout"]["meta"]["thumbnail"]).data
+    assert (totals.y, totals.x) == (("a", "b"), (0.5, 0.75))
     assert not (tmp_path / "vectors.db").exists()
 
 

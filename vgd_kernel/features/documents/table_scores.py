@@ -108,6 +108,7 @@ def chart(title: str, scores: Mapping[str, pd.DataFrame]) -> dict[str, Any]:
     axis = {"type": "category", "automargin": True}
     layout: dict[str, Any] = {
         "title": {"text": title},
+        "meta": {"thumbnail": _thumbnail(summary)},
         "barmode": "group",
         "showlegend": True,
         "legend": {"orientation": "h", "y": 1, "yanchor": "bottom"},
@@ -135,6 +136,23 @@ def chart(title: str, scores: Mapping[str, pd.DataFrame]) -> dict[str, Any]:
             "title": {"text": _escaped(name)},
         }
     return {"data": traces, "layout": layout}
+
+
+def _thumbnail(summary: pd.DataFrame) -> dict[str, Any]:
+    """Return the chart for the small box below the node: a named bar for each answer column."""
+    scored = summary[summary["rows"] > 0]
+    bars = {
+        "type": "bar",
+        "orientation": "h",
+        "x": list(scored["accuracy"]),
+        "y": list(map(_escaped, scored["column"])),
+        "texttemplate": "%{x:.1%} correct",
+    }
+    layout = {
+        "xaxis": {"range": [0, 1], "visible": False},
+        "yaxis": {"type": "category", "autorange": "reversed", "dtick": 1, "ticksuffix": " "},
+    }
+    return {"data": [bars], "layout": layout}
 
 
 def _heatmap(confusion: pd.DataFrame, labels: list[str]) -> dict[str, Any]:

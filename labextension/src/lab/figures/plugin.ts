@@ -33,9 +33,10 @@ function follow(plotly: Plotly, request: FigureRequest, config: object): void {
   const { element, figure, signal, onError } = request;
   const sizes = new ResizeObserver(() => {
     if (element.clientWidth === 0) return;
-    // Plotly mutates its arguments
-    const { data, layout } = structuredClone(isObject(figure) ? figure : {});
     const isSmall = element.clientHeight < SMALL_PX;
+    const shown = isSmall ? thumbnailOf(figure) : figure;
+    // Plotly mutates its arguments
+    const { data, layout } = structuredClone(isObject(shown) ? shown : {});
     const traces = objectsOf(data).map(trace => (isSmall ? { ...trace, showscale: false } : trace));
     const own = fitted(isObject(layout) ? layout : {}, element);
     plotly.react(element, traces, own, { ...config, staticPlot: isSmall }).catch(() => {
@@ -48,6 +49,13 @@ function follow(plotly: Plotly, request: FigureRequest, config: object): void {
     sizes.disconnect();
     if (!element.isConnected) plotly.purge(element);
   });
+}
+
+/** A figure with too much detail for a small box has a simpler one in `layout.meta.thumbnail`. */
+function thumbnailOf(figure: unknown): unknown {
+  const layout = isObject(figure) ? figure['layout'] : undefined;
+  const meta = isObject(layout) ? layout['meta'] : undefined;
+  return isObject(meta) && isObject(meta['thumbnail']) ? meta['thumbnail'] : figure;
 }
 
 /** Adapts a layout to its element's size and colors. */
