@@ -10,6 +10,7 @@ import { sql } from '@codemirror/lang-sql';
 import { yaml } from '@codemirror/lang-yaml';
 import { indentUnit } from '@codemirror/language';
 import type { Extension } from '@codemirror/state';
+import { EditorView } from '@codemirror/view';
 
 const LANGUAGES: Readonly<Record<string, () => Extension>> = {
   css,
@@ -20,10 +21,11 @@ const LANGUAGES: Readonly<Record<string, () => Extension>> = {
   json,
   jsonata: javascript,
   markdown,
-  mustache: html,
+  mustache: () => [html(), EditorView.lineWrapping],
   php: html,
   python,
   sql,
+  text: () => EditorView.lineWrapping,
   yaml
 };
 
