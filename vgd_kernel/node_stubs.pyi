@@ -1333,9 +1333,10 @@ class FlowMethods(_SharedMethods):
         kind: Literal["local", "provider", "class"] = "local", url: str = "",
         options: str | Mapping[str, Any] | Sequence[Any] = "",
         pooling: Literal["mean", "first"] = "mean", question_prefix: str = "",
-        passage_prefix: str = "", key: str | None = None, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        passage_prefix: str = "", input_price: float | None = None, key: str | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """The model that *embed*, *vector store* and *retrieve* use in place of all-MiniLM-L6-v2."""
     def endpoint(

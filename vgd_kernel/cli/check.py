@@ -3,8 +3,9 @@
 import argparse
 import json
 import shlex
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
+from typing import Any
 
 from vgd_kernel.app import check_flow, deployment_warnings, engines_of, types_for
 from vgd_kernel.cli.files import flow_file, read_flow
@@ -100,20 +101,30 @@ def _branch_notes(document: FlowDocument, registry: Registry) -> Iterator[str]:
     It is no warning, because dropping a category such as spam may be the purpose.
     """
     flow = expand(document)
-    for entry in flow.nodes.values():
-        cls = registry.get(entry["type"])
-        if cls is None or not hasattr(cls, "branch_names") or flow.is_node_disabled(entry):
-            continue
-        try:
-            names = getattr(cls.parse(entry), "branch_names", ())
-        except NodeConfigError:  # it is among the problems
-            continue
+    entries = [entry for entry in flow.nodes.values() if not flow.is_node_disabled(entry)]
+    row_prompts = [entry for entry in entries if _declared(entry, "may_name_columns", registry)]
+    after_row_prompt = {target for entry in row_prompts for _, target in wires_of(entry)}
+    for entry in entries:
+        names = _declared(entry, "branch_names", registry) or ()
         wired = {port for port, _ in wires_of(entry)}
+        if entry["id"] in after_row_prompt and wired <= {0}:
+            continue  # a table leaves by the first output
         if unwired := [name for port, name in enumerate(names) if port not in wired]:
             yield (
                 f'The node "{entry_name(entry)}" drops the messages on its unwired outputs: '
                 f"{', '.join(unwired)}."
             )
+
+
+def _declared(entry: Mapping[str, Any], name: str, registry: Registry) -> Any:
+    """Return a property of a node, or None if its type lacks it."""
+    cls = registry.get(entry["type"])
+    if cls is None or not hasattr(cls, name):
+        return None
+    try:
+        return getattr(cls.parse(entry), name)
+    except NodeConfigError:  # it is among the problems
+        return None
 
 
 def _engine_notes(document: FlowDocument, registry: Registry) -> Iterator[str]:

@@ -92,3 +92,11 @@ function forwardedTo(entry: Entry, byId: ById): readonly string[] | null {
 export function isPassing(id: string, entry: Entry | undefined): boolean {
   return parsePort(id) !== null || (entry !== undefined && definitionOf(entry) !== '');
 }
+
+/** A node and all nodes before it, the nearest first. */
+export function upstreamOf(id: string, byId: ById): string[] {
+  const senders = sendersOf(byId);
+  const reached = new Set([id]);
+  for (const each of reached) for (const sender of senders.get(each) ?? []) reached.add(sender);
+  return [...reached];
+}

@@ -3,7 +3,7 @@
 import type { Entry, JsonObject } from './entry.js';
 import { FlowTypes } from './flowTypes.js';
 import { builtinType, type NodeType, type Palette } from './palette.js';
-import { senderAt, sendersOf } from './senders.js';
+import { senderAt, upstreamOf } from './senders.js';
 import { mainPayload } from './tableTypes.js';
 
 type ById = ReadonlyMap<string, Entry>;
@@ -135,12 +135,4 @@ export function carriedBy(
     return OPEN.includes(open) ? (NEXT[open]?.slice(0, 1) ?? []) : [];
   });
   return { kind, responses };
-}
-
-/** A node and all that send to it, the nearest first. */
-function upstreamOf(id: string, byId: ById): string[] {
-  const senders = sendersOf(byId);
-  const reached = new Set([id]);
-  for (const each of reached) for (const sender of senders.get(each) ?? []) reached.add(sender);
-  return [...reached];
 }

@@ -32,6 +32,7 @@ FEATURE = Feature(
         "attachments",
         "chat_models",
         "models.failures",
+        "models.spending",
         "nodes._exchange",
         "nodes._model_nodes",
         "nodes._turns",

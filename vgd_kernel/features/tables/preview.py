@@ -16,6 +16,9 @@ from vgd_kernel.model.errors import ExpressionError
 if TYPE_CHECKING:
     import pandas as pd
 
+ROW_PROMPT = "row_prompt"
+"""The message property in which a *prompt* node passes on templates that name columns."""
+
 PREVIEW_ROWS = 200_000
 """Row limit of a preview; a step on this many takes a few hundredths of a second."""
 

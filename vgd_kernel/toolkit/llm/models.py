@@ -22,6 +22,7 @@ class EmbeddingChoice:
     base_url: str = ""
     api_key: str = field(default="", repr=False)
     options: Mapping[str, Any] = field(default_factory=dict)
+    input_price: float | None = None
 
 
 class Embedder(Protocol):

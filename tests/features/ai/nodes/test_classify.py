@@ -39,3 +39,13 @@ def test_unwired_categories_end_a_call_and_are_noted(server, tmp_path, capsys):
     flow.save(tmp_path / "a.flow.json")
     assert main(["check", "--strict", str(tmp_path / "a.flow.json")]) == 0
     assert "unwired outputs: repair, other." in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(("template", "is_noted"), [("{{text}}", False), ("{{payload}}", True)])
+def test_a_prompt_that_names_columns_needs_only_one_output(tmp_path, capsys, template, is_noted):
+    flow = Flow()
+    model = flow.chat_model("small", provider="llamacpp")
+    flow.inject([{"text": "a"}]).prompt(template).classify(["a", "b"], model=model).debug()
+    flow.save(tmp_path / "a.flow.json")
+    assert main(["check", str(tmp_path / "a.flow.json")]) == 0
+    assert ("unwired outputs" in capsys.readouterr().out) == is_noted

@@ -1,6 +1,7 @@
 """Model nodes that ask about each row of a table."""
 
 import json
+import re
 from dataclasses import dataclass
 from datetime import date
 from enum import Enum
@@ -15,7 +16,7 @@ from pydantic import BaseModel
 from waiting import wait_until
 
 import vgd_kernel as vgd
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import CallError, FlowError
 
 
 def asked(server):
@@ -140,6 +141,17 @@ def test_a_step_stops_as_soon_as_it_cannot_succeed(server, status, code, request
     server.otherwise = Refuse(status)
     assert ask(server, texts(20))["error"]["code"] == code
     assert len(server.requests) == requests
+
+
+def test_failures_lead_the_status_and_the_warning_counts_their_causes(server):
+    server.script(*(Refuse(400, f"cause {letter}") for letter in "abbcd"))
+    model = {"at_once": 1, "input_price": 12_345}
+    flow = ModelFlow(server.url, model=model, column="text", max_failed=1)
+    with flow.run():
+        [warning] = flow.ask(texts(6))["warnings"]
+        wait_until(lambda: "5 failed · 6 rows · cost 0.025 · 4 tokens" in flow.statuses(), "status")
+    assert re.search("Row 2 and 1 more: .*cause b.*Row 1: .*cause a.*Row 4: .*cause c", warning)
+    assert warning.endswith("Rows with other errors: 1.")
 
 
 def test_a_server_that_rejects_every_row_alike_fails_the_step(server):
@@ -295,3 +307,38 @@ def test_embed_finds_the_row_that_fails_a_batch_and_caches_the_others(server, mo
         assert table["vector"].tolist() == [[0, 1], None, [2, 1]]
         assert "too long" in table["vector_error"][1]
     assert batches[4:] == [["row 1"]]
+
+
+def embedding_flow(server, budget, **fields):
+    flow = vgd.Flow()
+    flow.chat_model("test", url=server.url, input_price=1, budget=budget)
+    name = "langchain_core.embeddings:FakeEmbeddings"
+    model = flow.embedding_model(model=name, kind="class", options='{"size": 2}', **fields)
+    flow.inject().embed(column="text", embeddings=model).debug()
+    return flow
+
+
+def test_embed_reports_its_cost_and_stops_at_the_budget(server):
+    flow = embedding_flow(server, budget=50, input_price=1e6)
+    with pytest.raises(CallError, match="spent 64 of 50"):
+        flow.call(texts(40))
+    usage = embedding_flow(server, budget=50, input_price=2e6).call(texts(40))["usage"]
+    expected = {"input_tokens": 16, "cost": 32, "requests": 1, "cached": 32, "is_estimate": True}
+    assert expected.items() <= usage.items()
+
+
+def test_embed_needs_a_price_only_for_a_cost_budget(server):
+    with pytest.raises(CallError, match="is unknown, but the flow has a cost budget"):
+        embedding_flow(server, budget=1).call(texts(1))
+    assert embedding_flow(server, budget=0).call(texts(1))["usage"]["cost"] is None
+
+
+def test_embed_knows_the_list_price_of_a_hosted_model(server, monkeypatch):
+    from langchain_core.embeddings import FakeEmbeddings
+
+    embeddings = FakeEmbeddings(size=2)
+    monkeypatch.setattr("langchain.embeddings.init_embeddings", lambda name, **options: embeddings)
+    flow = vgd.Flow()
+    model = flow.embedding_model(model="openai:text-embedding-3-small", kind="provider")
+    flow.inject().embed(column="text", embeddings=model).debug()
+    assert flow.call(texts(5))["usage"]["cost"] == pytest.approx(10 * 0.02 / 1e6)

@@ -38,9 +38,27 @@ def test_a_trial_takes_the_retained_output_of_a_step_without_a_preview(flow):
     flow["ask"].chat(
         prompt="Is {{answer}}", answer_column="b", model=flow.entry("ask")["model"], id="b"
     )
-    assert request(flow, "table.preview", "b")["needs"] == "run"
+    flow.canvas  # noqa: B018 - creates the backend
     flow.output("ask")
-    assert request(flow, "table.try", "b")["result"]["head"][0][3] == "Is row 10"
+    trial = request(flow, "table.try", "b")
+    assert trial["result"]["head"][0][3] == "Is row 10"
+    assert "earlier step" not in trial["estimate"]
+
+
+def test_a_trial_passes_five_rows_through_earlier_row_steps(flow, server):
+    model = flow.entry("ask")["model"]
+    second = flow["ask"].chat(prompt="Is {{answer}}", answer_column="b", model=model, name="second")
+    second.chat(column="b", system="Be", answer_column="c", model=model, id="c")
+    assert request(flow, "table.preview", "c")["result"]["width"] == 7
+    assert not server.requests
+    trial = request(flow, "table.try", "c")
+    assert [row[5] for row in trial["result"]["head"]] == [f"Is row {n}" for n in range(10, 15)]
+    assert len(server.requests) == 15
+    assert (
+        "“second” was tried too. Still to ask: up to 15 of 20 rows. "
+        "Estimate: 90 tokens, cost 135.00."
+    ) in trial["estimate"]
+    assert second.output(message=True)["usage"]["cost"] == 135
 
 
 def test_a_trial_obeys_the_sandbox(flow, server):

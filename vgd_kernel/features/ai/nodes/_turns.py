@@ -9,7 +9,7 @@ from typing import Any
 
 from vgd_kernel.features.ai.attachments import ATTACHED
 from vgd_kernel.features.ai.chat_models import Turn
-from vgd_kernel.features.ai.rows.model import ROW_PROMPT
+from vgd_kernel.features.tables.preview import ROW_PROMPT
 from vgd_kernel.model import UNDEFINED, Message
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.system.encodings import marked_encoding

@@ -7,8 +7,8 @@ from typing import Any, ClassVar, Self
 from vgd_kernel.features.ai.nodes._model_nodes import COLOR, is_whole
 from vgd_kernel.features.ai.nodes._turns import as_text, is_untrusted
 from vgd_kernel.features.ai.rows.columns import column_names, is_table, table_of
-from vgd_kernel.features.ai.rows.model import ROW_PROMPT
 from vgd_kernel.features.ai.rows.prompts import context_values, required_names
+from vgd_kernel.features.tables.preview import ROW_PROMPT
 from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receive, code_field
 from vgd_kernel.model.errors import ExpressionError, FlowError, explained
 from vgd_kernel.model.fields import checked, field
@@ -54,6 +54,12 @@ class Prompt(Node):
         except ExpressionError as error:
             raise ValueError(explained(error)) from None
         return self
+
+    @property
+    def may_name_columns(self) -> bool:
+        """Whether a table could be passed on for the next node to ask about each row."""
+        names = {*required_names(self.template), *required_names(self.system)}
+        return any(name.partition(".")[0] not in ("payload", "flow", "global") for name in names)
 
     def start(self, ctx: Context) -> Receive:
         look_up = context_values(ctx)

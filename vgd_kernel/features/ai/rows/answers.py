@@ -20,6 +20,8 @@ from vgd_kernel.system.tasks import cancel_and_wait
 MAX_EQUAL_REJECTIONS = 10
 """Some servers answer a wrong model name or option with status 400, as they do a bad row."""
 
+MAX_LISTED_ERRORS = 3
+
 _NO_INPUT = Answer(error="The input is empty.")
 
 
@@ -109,11 +111,20 @@ class TableAnswers:
         distinct = dict.fromkeys(filter(None, self.prompts[:count]))
         return [prompt for prompt in distinct if prompt not in self.by_prompt]
 
-    def first_failure(self) -> str:
+    def failure_summary(self) -> str:
+        """Describe the most frequent errors, each with its number of rows."""
+        rows_by_error: dict[str, list[int]] = {}
         for number, prompt in enumerate(self.prompts, 1):
-            if prompt and prompt in self.by_prompt and self.by_prompt[prompt].error:
-                return f"Row {number:,}: {self.by_prompt[prompt].error}"
-        return ""
+            if prompt and prompt in self.by_prompt and (error := self.by_prompt[prompt].error):
+                rows_by_error.setdefault(error, []).append(number)
+        ranked = sorted(rows_by_error.items(), key=lambda item: -len(item[1]))
+        sentences = []
+        for error, (first, *others) in ranked[:MAX_LISTED_ERRORS]:
+            more = f" and {len(others):,} more" if others else ""
+            sentences.append(f"Row {first:,}{more}: {error}")
+        if unlisted := sum(len(rows) for _, rows in ranked[MAX_LISTED_ERRORS:]):
+            sentences.append(f"Rows with other errors: {unlisted:,}.")
+        return " ".join(sentences)
 
     def exceeds(self, max_failed: float) -> bool:
         """Return whether more than this share of the rows with an input have failed."""

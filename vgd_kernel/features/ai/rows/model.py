@@ -6,9 +6,6 @@ from typing import Any, NamedTuple, Protocol
 
 from vgd_kernel.features.ai.chat_models import Usage
 
-ROW_PROMPT = "row_prompt"
-"""The message property in which a *prompt* node passes on templates that name columns."""
-
 
 class RowSettings(Protocol):
     """The input and the new columns of a `vgd_kernel.features.ai.rows.node.RowNode`."""

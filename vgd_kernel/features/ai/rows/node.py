@@ -8,9 +8,9 @@ from typing import Any, Self
 from pydantic import Field
 
 from vgd_kernel.features.ai.rows.columns import check_new_columns, table_of, with_answers
-from vgd_kernel.features.ai.rows.model import ROW_PROMPT, Answer
+from vgd_kernel.features.ai.rows.model import Answer
 from vgd_kernel.features.ai.rows.prompts import RowPrompts
-from vgd_kernel.features.tables.preview import Arrival, Preview
+from vgd_kernel.features.tables.preview import ROW_PROMPT, Arrival, Preview
 from vgd_kernel.model import UNDEFINED, Node, code_field, text_field
 from vgd_kernel.model.errors import ExpressionError, FlowError, explained
 from vgd_kernel.model.fields import checked

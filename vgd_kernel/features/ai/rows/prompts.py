@@ -7,7 +7,8 @@ from typing import Any
 
 from vgd_kernel.features.ai.nodes._turns import as_text
 from vgd_kernel.features.ai.rows.columns import Table, column_names, records_of
-from vgd_kernel.features.ai.rows.model import ROW_PROMPT, RowPrompt, RowSettings
+from vgd_kernel.features.ai.rows.model import RowPrompt, RowSettings
+from vgd_kernel.features.tables.preview import ROW_PROMPT
 from vgd_kernel.model import UNDEFINED, Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.toolkit.js.mustache import LookUp, compile_template, tokenize

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Mapping
 from dataclasses import replace
+from decimal import Decimal
 from functools import cached_property
 from statistics import fmean
 from typing import Any
@@ -19,10 +20,11 @@ from vgd_kernel.features.ai.rows.columns import (
     table_of,
     with_answers,
 )
-from vgd_kernel.features.ai.rows.model import ROW_PROMPT, RowModel
+from vgd_kernel.features.ai.rows.model import RowModel
 from vgd_kernel.features.ai.rows.node import RowNode
 from vgd_kernel.features.ai.rows.prompts import RowPrompts, context_values
 from vgd_kernel.features.ai.step_totals import add_earlier_steps
+from vgd_kernel.features.tables.preview import ROW_PROMPT
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.toolkit.runtime.step_progress import StepProgress
@@ -53,22 +55,21 @@ class RowStep(StepProgress):
         table, answers = await self._prepare(msg)
         await self._ask_all(answers)
         result = await asyncio.to_thread(with_answers, self._node, table, answers.of_rows())
-        self._report(msg, answers)
-        msg["payload"] = result[0] if isinstance(msg["payload"], Mapping) else result
-        for name in (ROW_PROMPT, "system"):  # they must not reach the next model
-            msg.pop(name, None)
         seconds = self._ctx.now() - began_s
+        self._report(msg, answers, seconds)
+        _put_result(msg, result)
         msg["usage"] = replace(answers.spent, seconds=seconds, cached=answers.cached_rows).to_json()
         msg["usage_by_column"] = msg.get("usage_by_column", {}) | self._usage_by_column(answers)
         return add_earlier_steps(msg)
 
-    async def try_rows(self, msg: Mapping[str, Any], count: int) -> tuple[Table, str]:
-        """Return the first rows with their answers, and an estimate for the others."""
+    async def try_rows(self, msg: Message, count: int, total: int | None) -> tuple[int, str]:
+        """Implement `vgd_kernel.features.tables.inspection.trials.TriesRows`."""
         table, answers = await self._prepare(msg)
         await answers.ask(answers.missing(count), max_failed=1)
         head = table[:count] if isinstance(table, list) else table.head(count)
-        estimate = await asyncio.to_thread(self._estimate, answers)
-        return with_answers(self._node, head, answers.of_rows(count)), estimate
+        _put_result(msg, with_answers(self._node, head, answers.of_rows(count)))
+        total = total or len(table)
+        return total, await asyncio.to_thread(self._estimate, answers, total)
 
     def warn_of_whole_table(self, msg: Message) -> None:
         """Warn once if a table is about to become a single prompt."""
@@ -99,16 +100,16 @@ class RowStep(StepProgress):
                 raise ModelError(
                     f"{answers.failed_rows:,} of {len(answers.prompts):,} rows failed, which is "
                     f"more than max_failed={self._node.max_failed:g} allows, so the step stopped. "
-                    f"{answers.first_failure()}",
+                    f"{answers.failure_summary()}",
                     code="rows",
                 )
         except VgdError as error:
-            self._ctx.status("red", "ring", f"failed at {_status(answers)}")
+            self._ctx.status("red", "ring", f"stopped · {_status(answers)}")
             if self._stored.is_enabled and any(each.cells for each in answers.by_prompt.values()):
                 error.args = (f"{error} The answers so far are cached for the next run.",)
             raise
         except asyncio.CancelledError:
-            self._ctx.status("grey", "ring", f"canceled at {_status(answers)}")
+            self._ctx.status("grey", "ring", f"canceled · {_status(answers)}")
             raise
         finally:
             timer.cancel()
@@ -116,15 +117,17 @@ class RowStep(StepProgress):
 
     def _show_progress(self, answers: TableAnswers) -> None:
         self.done, self.total = answers.done_rows, len(answers.prompts)
-        self.text = " · ".join(_facts(answers))
+        self.text = " · ".join([*_failures(answers), *_facts(answers)])
         self._ctx.status("blue", "dot", _status(answers))
 
-    def _report(self, msg: Message, answers: TableAnswers) -> None:
+    def _report(self, msg: Message, answers: TableAnswers, duration_s: float) -> None:
+        from vgd_kernel.features.tables.nodes._step import add_warnings  # only tables need it
+
         warnings = []
         if answers.failed_rows:
             warnings.append(
                 f"{answers.failed_rows:,} of {len(answers.prompts):,} rows failed; see the column "
-                f'"{self._node.error_column_name()}". {answers.first_failure()}'
+                f'"{self._node.error_column_name()}". {answers.failure_summary()}'
             )
         if fallbacks := [each.fallback for each in answers.of_rows() if each.fallback]:
             warnings.append(
@@ -133,7 +136,9 @@ class RowStep(StepProgress):
             )
         for text in warnings:
             self._ctx.log(text, level="warn", msg=msg)
-        self._ctx.status("yellow" if warnings else "green", "dot", _status(answers))
+        add_warnings(msg, warnings)
+        text, details = _status(answers), {"duration_s": duration_s}
+        self._ctx.status("yellow" if warnings else "green", "dot", text, details=details)
 
     def _usage_by_column(self, answers: TableAnswers) -> dict[str, dict[str, Any]]:
         """Count cached answers too, so that a rerun compares two prompts as the first run did."""
@@ -148,7 +153,7 @@ class RowStep(StepProgress):
         }
         return {name: dict(total) for name in self._node.answer_columns()}
 
-    def _estimate(self, answers: TableAnswers) -> str:
+    def _estimate(self, answers: TableAnswers, total: int) -> str:
         """Describe what a run would take, from the known answers and the prompts' lengths."""
         known = {prompt: each.usage for prompt, each in answers.by_prompt.items() if each.cells}
         if not known:
@@ -156,15 +161,18 @@ class RowStep(StepProgress):
         pending = set(filter(None, answers.prompts))
         if self._stored.is_enabled:
             pending -= known.keys()
-        if not pending:
+        unseen = total - len(answers.prompts)  # an earlier step has passed on only its trial
+        count = len(pending) + unseen
+        if not count:
             return "All answers are cached, so a run costs nothing."
-        text = f"Still to ask: {len(pending):,} of {len(answers.prompts):,} rows"
+        amount = f"up to {count:,}" if unseen else f"{count:,}"
+        text = f"Still to ask: {amount} of {total:,} rows"
         sample = sum(known.values(), Usage())
-        if not sample.input_tokens:  # embedding models report none
+        if not sample.input_tokens:  # an embedding model in this process
             return f"{text}."
         usual_length = fmean(len(prompt.text) for prompt in known)
         extra_length = sum(len(prompt.text) - usual_length for prompt in pending)
-        scale = len(pending) / len(known)
+        scale = count / len(known)
         read = max(0, round(sample.input_tokens * scale + extra_length / CHARACTERS_PER_TOKEN))
         written = round(sample.output_tokens * scale)
         growth = (read + written) / (sample.input_tokens + sample.output_tokens)
@@ -174,22 +182,37 @@ class RowStep(StepProgress):
         return f"{text}. Estimate: {read + written:,} tokens, {price}."
 
 
+def _put_result(msg: Message, result: Table) -> None:
+    msg["payload"] = result[0] if isinstance(msg["payload"], Mapping) else result
+    for name in (ROW_PROMPT, "system"):  # they must not reach the next model
+        msg.pop(name, None)
+
+
 def _status(answers: TableAnswers) -> str:
-    return " · ".join([f"{answers.done_rows:,} of {len(answers.prompts):,} rows", *_facts(answers)])
+    """Return the most important facts first, because the canvas truncates a long status."""
+    total = len(answers.prompts)
+    rows = "1 row" if total == 1 else f"{total:,} rows"
+    if answers.done_rows < total:
+        rows = f"{answers.done_rows:,} of {rows}"
+    return " · ".join([*_failures(answers), rows, *_facts(answers)])
+
+
+def _failures(answers: TableAnswers) -> list[str]:
+    return [f"{answers.failed_rows:,} failed"] if answers.failed_rows else []
 
 
 def _facts(answers: TableAnswers) -> list[str]:
     counts = {
-        "failed": answers.failed_rows,
         "tokens": answers.spent.input_tokens + answers.spent.output_tokens,
         "cached": answers.cached_rows,
         "empty": answers.empty_rows,
     }
     facts = [f"{count:,} {name}" for name, count in counts.items() if count]
     if answers.spent.cost:
-        facts.insert(0, f"cost {_amount(answers.spent.cost)}")  # the canvas cuts a long status
+        facts.insert(0, f"cost {_amount(answers.spent.cost)}")
     return facts
 
 
 def _amount(cost: float) -> str:
-    return f"{cost:,.2f}" if cost >= 0.1 else f"{cost:.6f}".rstrip("0").rstrip(".")
+    """Return two decimals, or two significant digits of a small amount."""
+    return f"{cost:,.2f}" if cost >= 0.1 else format(Decimal(f"{cost:.2g}"), "f")

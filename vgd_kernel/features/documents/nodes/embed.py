@@ -75,7 +75,7 @@ class Embed(RowNode):
     def start(self, ctx: Context) -> Receive:
         """Return the handler; the first message loads the model."""
         library = Library(ctx, embeddings=self.embeddings)
-        rows = RowStep(ctx, self, EmbeddingRows(library))
+        rows = RowStep(ctx, self, EmbeddingRows(ctx, library))
 
         async def work(msg: Message) -> Message:
             refuse_timestamp(ctx, msg)

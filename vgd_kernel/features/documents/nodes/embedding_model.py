@@ -60,6 +60,7 @@ class EmbeddingModel(NodeWithCredentials):
             "model": hint(),
             "url": hint(when={"kind": ("provider", "class")}),
             "options": hint(when={"kind": ("provider", "class")}),
+            "input_price": hint(when={"kind": ("provider", "class")}),
             "pooling": hint(
                 labels={"mean": "Mean of all tokens", "first": "First token (CLS)"},
                 when={"kind": ("local",)},
@@ -80,10 +81,18 @@ class EmbeddingModel(NodeWithCredentials):
     pooling: Literal["mean", "first"] = Field(default="mean", title="Pooling")
     question_prefix: str = text_field(title="Query prefix", description='For e5: "query: ".')
     passage_prefix: str = text_field(title="Passage prefix", description='For e5: "passage: ".')
+    input_price: float | None = Field(
+        default=None,
+        ge=0,
+        title="Input price",
+        description="Per million tokens, for the rows of a table. Empty: the list price.",
+    )
 
     @checked
     def _has_options(self) -> Self:
         check_json_object(self.options, "options")
+        if self.kind == "local" and self.input_price is not None:
+            raise ValueError("input_price has no effect on a model in this process. Remove it.")
         return self
 
     def reach(self) -> Reach:
@@ -106,5 +115,10 @@ class EmbeddingModel(NodeWithCredentials):
             model = model_location(folder, model)
         options = json_object(self.options, "options")
         return EmbeddingChoice(
-            model=model, base_url=self.url, api_key=key, options=options, **fields
+            model=model,
+            base_url=self.url,
+            api_key=key,
+            options=options,
+            input_price=self.input_price,
+            **fields,
         )

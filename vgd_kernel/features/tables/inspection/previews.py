@@ -21,7 +21,7 @@ from vgd_kernel.features.tables.inspection.cleanups import CLEANING_TYPES, clean
 from vgd_kernel.features.tables.inspection.column_renames import plan_renames
 from vgd_kernel.features.tables.inspection.preview_requests import PreviewRequests
 from vgd_kernel.features.tables.inspection.summary import frequent_values, summarize
-from vgd_kernel.features.tables.inspection.trials import try_step, with_only
+from vgd_kernel.features.tables.inspection.trials import try_steps, with_only
 from vgd_kernel.features.tables.inspection.upstream import (
     LastMessages,
     UnapprovedAddressError,
@@ -158,13 +158,16 @@ class TablePreviews:
         folder = folder_of(services.__getitem__)
         plan, node = await asyncio.to_thread(self._compile, flow, entry)
         upstream = self._upstream(plan, addresses, services.__getitem__)
-        arrivals = await asyncio.to_thread(folder.wrap(upstream.arrivals), node.id)
+        steps = await asyncio.to_thread(upstream.trial_steps, node)
+        arrivals = await asyncio.to_thread(folder.wrap(upstream.arrivals), steps[0].id)
         if not arrivals:
             raise FlowError("This node has no input yet. Run the steps before it.")
         environment = asked_by(flow).visible(self._environment())
         options = RunOptions(services=services, environment=environment)
-        document = with_only(plan.document, entry["id"], registry)
-        rows, estimate = await try_step(document, node.id, arrivals[0].msg, registry, options)
+        instance_prefix = node.id.removesuffix(entry["id"])  # empty outside a subflow
+        ids = [step.id.removeprefix(instance_prefix) for step in steps]
+        document = with_only(plan.document, ids, registry)
+        rows, estimate = await try_steps(document, steps, arrivals[0].msg, registry, options)
         if upstream.is_cut:
             estimate += " This covers only the previewed rows; the whole table is larger."
         table = _as_table(rows)
@@ -196,7 +199,7 @@ class TablePreviews:
         try:
             inputs, key = self._inputs, (visit, entry["id"], others, upstream.last.count)
             if inputs is None or not visit or inputs.key != key or inputs.needs_run:
-                arrivals = upstream.arrivals(node.id)
+                arrivals = upstream.form_arrivals(node)
                 inputs = self._inputs = _Inputs(key, arrivals, upstream.is_cut, upstream.needs_run)
             upstream.needs_run = inputs.needs_run
             answer["inputs"] = _input_tables(node, inputs)

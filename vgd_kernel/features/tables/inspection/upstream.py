@@ -19,6 +19,7 @@ from vgd_kernel.features.tables.nodes.pipe import Pipe
 from vgd_kernel.features.tables.nodes.read_api import ReadApi
 from vgd_kernel.features.tables.preview import (
     PREVIEW_ROWS,
+    ROW_PROMPT,
     Arrival,
     NeedsRunError,
     Preview,
@@ -172,7 +173,7 @@ class Upstream:
             raise FlowError(f"Cannot preview a node with more than {MAX_STEPS} upstream steps.")
         arrivals, unknown = [], []
         for sender, port in senders_of(self.plan.nodes, id):
-            origin = sender.id, _label(sender)
+            origin = sender.id, label_of(sender)
             if (pin := pins_of(sender.entry)) is not None:
                 pins = read_pin(pin)
                 pinned = pins[port][-1:] if port < len(pins) else []
@@ -191,6 +192,34 @@ class Upstream:
                     msg = {**msg, "payload": ports[port]}
                     arrivals.append(Arrival(*origin, msg, self._lines[sender.id]))
         return [*arrivals, *self._last_seen(id, unknown, arrivals)]
+
+    def trial_steps(self, node: NodePlan) -> list[NodePlan]:
+        """Return the row steps directly before a row step that have not run, and then the node."""
+        steps = [node]
+        while _is_in_table_mode(first := steps[0]):
+            senders = [sender for sender, _ in senders_of(self.plan.nodes, first.id)]
+            if len(senders) != 1 or self._retained_inputs(first.id) or self.last.of(first.id):
+                break
+            [sender] = senders
+            is_paid = _is_in_table_mode(sender) and pins_of(sender.entry) is None
+            if not is_paid or sender in steps or sender.entry.get("z") != node.entry.get("z"):
+                break
+            steps.insert(0, sender)
+        return steps
+
+    def form_arrivals(self, node: NodePlan) -> list[Arrival]:
+        """Return a node's input, with empty columns where its trial would fill them first."""
+        steps = self.trial_steps(node)
+        arrivals = self.arrivals(steps[0].id)
+        for step in steps[:-1]:
+            try:
+                table = self.preview(step, arrivals).table
+            except FlowError as error:
+                raise FlowError(f"The upstream step “{step.label}” failed: {error}") from None
+            msg = {**arrivals[0].msg, "payload": table}
+            msg.pop(ROW_PROMPT, None)  # that step has used it
+            arrivals = [Arrival(step.id, label_of(step), msg)]
+        return arrivals
 
     def preview(self, node: NodePlan, arrivals: Sequence[Arrival]) -> Preview:
         """Return a node's preview for its input messages.
@@ -321,7 +350,7 @@ def _always_has_preview(node: Node | None) -> bool:
     return _previews_result(node) and not isinstance(node, Pipe | ReadApi)
 
 
-def _label(node: NodePlan) -> str:
+def label_of(node: NodePlan) -> str:
     return node_label(node.entry, None if node.config is None else type(node.config))
 
 

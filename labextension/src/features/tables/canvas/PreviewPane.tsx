@@ -97,7 +97,8 @@ function TrialBar({ estimate, error, isRunning, start }: Trial): JSX.Element {
 }
 
 /** Explains why there is no preview, with a button that loads one. */
-function Placeholder({ preview, runTo, trialDraft, reload }: PreviewState): JSX.Element | null {
+function Placeholder(props: PreviewState): JSX.Element | null {
+  const { preview, runTo, isRunPaid, trialDraft, reload } = props;
   const { host } = useEditor();
   const { needs, address } = preview;
   const runLabel = trialDraft ? 'Run the steps before' : 'Run up to here';
@@ -113,6 +114,7 @@ function Placeholder({ preview, runTo, trialDraft, reload }: PreviewState): JSX.
       {needs === 'run'
         ? 'An upstream node must run once to produce this table.'
         : `The table comes from ${address}`}
+      {isRunPaid ? ' That run asks a model about the whole table, which can cost money.' : null}
       <button
         type="button"
         className="vgd-button"

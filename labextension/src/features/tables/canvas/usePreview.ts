@@ -2,8 +2,8 @@
 
 import { createContext, useEffect, useMemo, useRef, useState } from 'react';
 import { newId, type Entry, type JsonObject } from '../../../model/entry.js';
-import { isInTableMode } from '../../../model/palette.js';
-import { sendersOf } from '../../../model/senders.js';
+import { isInTableMode, type NodeType } from '../../../model/palette.js';
+import { upstreamOf } from '../../../model/senders.js';
 import { reasonOf } from '../../../model/reason.js';
 import { NO_PREVIEW, parsePreview, type TablePreview } from '../model/tables.js';
 import { useEditor, useLive, useSnapshot } from '../../../canvas/context.js';
@@ -21,6 +21,8 @@ export interface PreviewState {
   readonly isStale: boolean;
   /** The node up to which a run provides the missing input. */
   readonly runTo: string;
+  /** That run includes a model node. */
+  readonly isRunPaid: boolean;
   /** The form's values as JSON if only a trial shows the node's result, and otherwise empty. */
   readonly trialDraft: string;
   /** Reloads the data. An `address` is allowed from now on. */
@@ -38,7 +40,10 @@ export function usePreview(entry: Entry, values: Draft): PreviewState | null {
   const isOn =
     (type?.previews === true || isPaid) && (host.capabilities.files ?? host.capabilities.run);
   const { entries, byId } = useSnapshot(store);
-  const [runTo = entry.id] = isPaid ? (sendersOf(byId).get(entry.id) ?? []) : [];
+  const typeOf = (id: string): NodeType | undefined => palette.get(byId.get(id)?.type ?? '');
+  // a trial includes the row steps directly before this one, so they need no run
+  const earlier = isPaid ? upstreamOf(entry.id, byId).slice(1) : [];
+  const runTo = earlier.find(id => !isInTableMode(byId.get(id), typeOf(id))) ?? entry.id;
   const [visit, setVisit] = useState(newId);
   const [answer, setAnswer] = useState<{ to: unknown; preview: TablePreview } | null>(null);
   const needsRun = answer?.preview.needs === 'run';
@@ -82,6 +87,7 @@ export function usePreview(entry: Entry, values: Draft): PreviewState | null {
     preview: answer?.preview ?? NO_PREVIEW,
     isStale: answer?.to !== question,
     runTo,
+    isRunPaid: needsRun && upstreamOf(runTo, byId).some(id => typeOf(id)?.tableMode),
     trialDraft: isPaid ? draft : '',
     reload: address => {
       if (address) addresses.add(address);
