@@ -26,6 +26,7 @@ from vgd_kernel.services.network.routes import compile_route
         ("/a/:x?", "/a", {}),
         ("/a/:x(\\d+)", "/a/b", None),
         ("/a/*", "/a/b/c", {"0": "b/c"}),
+        ("/a/:rest(*)", "/a/b/c", {"rest": "b/c", "0": "b/c"}),
         ("/a/(x|y)", "/a/y", {}),
         ("/a/b(x|y)", "/a/by", {"0": "y"}),
         ("/:a-:b", "/1-2", {"a": "1", "b": "2"}),

@@ -70,6 +70,9 @@ def _part(token: re.Match[str], names: list[str]) -> str:
         return str(escaped)
     if name:
         names.append(name)
+        if capture == "(*)":  # the rest of the path, which also gets the number of a plain *
+            names.append(str(sum(known.isdigit() for known in names)))
+            capture = "((.*))"
         inner = capture or ("([^/.]+?)" if dot else "([^/]+?)")
         tail = "((?:[/.].+?)?)" if star else ""
         before = re.escape((slash or "") + (dot or ""))
