@@ -36,6 +36,8 @@ assert loaded() == ["agents"]
 assert Own("own").set_history() == "extended"
 assert Own.from_notebook.__self__ is Own
 assert loaded() == ["agents", "history", "jobs"]
+assert "deploy" in dir(Own("own"))
+assert inspect.isfunction(vars(Flow)["deploy"])
 """
 
 

@@ -394,7 +394,7 @@ class Context(Cooperation, Protocol):
         """Return a started config node (its frozen config), or None if it does not exist."""
 
     def service(self, protocol: type[ServiceT]) -> ServiceT:
-        """Return the service that implements a protocol of `vgd_kernel.model.services`.
+        """Return the service that implements a protocol of `model.services` or of a feature.
 
         Raises:
             PlatformError: The service is not available in this run.
