@@ -2,6 +2,8 @@
 
 import pytest
 
+from vgd_kernel import Flow
+
 INJECT = {"id": "i", "type": "inject", "wires": [["a"]]}
 
 
@@ -86,3 +88,25 @@ def test_a_test_case_reaches_the_node_that_it_hands_messages_to(unreached):
     tests = [{"name": "one", "given": [{"node": "a"}]}, {"name": "two", "given": [{"node": "?"}]}]
     tab = {"id": "t", "type": "tab", "vgd": {"tests": tests}}
     assert unreached(tab, chain("a", "b"), chain("b"), chain("c")) == ["c"]
+
+
+def test_a_node_that_a_chain_bypasses_is_explained():
+    flow = Flow("bypass")
+    flow.inject() >> flow.json().debug(name="result")
+    [problem] = flow.check()
+    assert (problem.type, problem.code) == ("json", "unreachable")
+    assert problem.action.startswith('Messages reach "result" without passing through it.')
+    assert "`a.b().c()`" in problem.action
+
+
+def test_a_loose_chain_is_not_called_bypassed():
+    flow = Flow("loose")
+    flow.inject().debug()
+    flow.json().debug()
+    assert [problem.action.startswith("Connect it") for problem in flow.check()] == [True, True]
+
+
+def test_a_second_wire_into_the_end_of_a_working_chain_is_no_problem():
+    flow = Flow("merge")
+    flow.inject() >> flow.inject().json().debug()
+    assert flow.check() == ()

@@ -15,11 +15,14 @@ from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.document.first_steps import first_steps
 from vgd_kernel.model.document.wiring import links_of, reachable, wires_of
 from vgd_kernel.model.errors import NodeConfigError, Problem, UnknownNodeError
+from vgd_kernel.model.registry import entry_name
 
 
 def check_reach(view: View) -> Iterator[Problem]:
     """Yield a warning for each unreachable node whose config is valid."""
-    reached = _reached(view)
+    steps = steps_of(view)
+    reached = set(reachable([*_sources(view), *_test_inputs(view)], lambda id: steps.get(id, ())))
+    receivers = {target for id in reached for target in steps.get(id, ())}
     for entry in view.running():
         config = view.configs.get(entry["id"])
         if config is not None and config.spec.inputs and entry["id"] not in reached:
@@ -28,14 +31,22 @@ def check_reach(view: View) -> Iterator[Problem]:
                 "wires",
                 "This node is unreachable: no source node is connected to it",
                 "",
-                "Connect it to a source, such as an inject node, or remove it.",
+                _advice(view, entry, receivers),
                 code="unreachable",
             )
 
 
-def _reached(view: View) -> set[str]:
-    steps = steps_of(view)
-    return set(reachable([*_sources(view), *_test_inputs(view)], lambda id: steps.get(id, ())))
+def _advice(view: View, entry: Entry, receivers: set[str]) -> str:
+    """Return the fix for an unreachable node, and name the next node if messages enter there."""
+    advice = "Connect it to a source, such as an inject node, or remove it."
+    for _, target in wires_of(entry):
+        if target in receivers:
+            return (
+                f'Messages reach "{entry_name(view.document.entry(target))}" without passing '
+                f"through it. {advice} In Python, `a >> flow.b().c()` wires a to c; to include b, "
+                "write `a.b().c()`."
+            )
+    return advice
 
 
 def _sources(view: View) -> Iterator[str]:
