@@ -149,14 +149,16 @@ def _runtime_files(prefix: str) -> Iterator[dict[str, Any]]:
             yield info | {"pid": pid}
 
 
+def local_roots(url: str) -> Iterator[Path]:
+    """Yield the root folder of each of this user's local servers that a URL may refer to."""
+    for server in local_servers():
+        if _port_and_path(server.place.url) == _port_and_path(url):
+            yield server.root
+
+
 def path_on_server(file: Path, url: str) -> str:
     """Return a file's path relative to a local server's root, if it is inside that root."""
-    roots = (
-        server.root
-        for server in local_servers()
-        if _port_and_path(server.place.url) == _port_and_path(url)
-    )
-    inside = (file.relative_to(root) for root in roots if file.is_relative_to(root))
+    inside = (file.relative_to(root) for root in local_roots(url) if file.is_relative_to(root))
     return next(inside, file).as_posix()
 
 

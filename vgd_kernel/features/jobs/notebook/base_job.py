@@ -8,6 +8,7 @@ from __future__ import annotations
 import warnings
 from collections.abc import Callable, Mapping
 from datetime import date
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.jobs.cli.progress import watch_backfill, watch_run
@@ -23,6 +24,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook.cards import STATE, card
 from vgd_kernel.notebook.server import connect
 from vgd_kernel.services.client import Client
+from vgd_kernel.services.server_discovery import local_roots
 from vgd_kernel.toolkit.units.times import Duration, to_seconds
 
 if TYPE_CHECKING:
@@ -223,6 +225,30 @@ class BaseJob:
         last = self.status()["last_run"]
         id = run or (last["id"] if last else "")
         return str(self._server().run_log(self.id, id)["text"]) if id else ""
+
+    def files(self, run: str = "", pattern: str = "*") -> list[Path]:
+        """Return the absolute paths of the files that a run saved, such as its reports.
+
+        Args:
+            run: The run ID. Defaults to the latest run.
+            pattern: Return only the files that match this glob pattern, such as ``"*.csv"``.
+
+        Raises:
+            FlowError: The run's folder is not on this machine.
+            ServerError: There is no such run.
+        """
+        server = self._server()
+        record = server.wait_run(self.id, run, timeout_s=0) if run else self.status()["last_run"]
+        if not record or not record["files"]:
+            return []
+        # A run lists its files relative to the server's root, or by absolute path outside it.
+        for root in local_roots(server.url):
+            if (root / record["folder"]).is_dir():
+                return [root / file for file in record["files"] if Path(file).match(pattern)]
+        raise FlowError(
+            f"The folder of run {record['id']} was not found: it was deleted, or it belongs to "
+            "another machine or space. In that case, download its files from job.report_url."
+        )
 
     @property
     def report_url(self) -> str:
