@@ -207,7 +207,7 @@ async def test_a_partition_waits_with_its_reason_and_only_that_of_a_killed_worke
         epoch = service.controller.machine.copy("plant").epoch
 
         doomed.kill()
-        await until(lambda: "no worker has site=plant" in service.describe("plant")["reason"])
+        await until(lambda: "has been offline since" in service.describe("plant")["reason"])
         assert places(service, "plant") == {("main", 0): "office"}
         await more_ticks(service, "plant")
         processes.worker(port, "edge-2", "--label", "site=plant")
