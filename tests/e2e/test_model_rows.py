@@ -110,5 +110,5 @@ def test_a_second_prompt_is_tried_on_five_rows_and_compared(lab, page, server):
     editor.get_by_test_id("tool-run").click()
     expect(editor).to_contain_text("1 failed · 12 rows")
     expect(editor.get_by_test_id("warned-nodes")).to_have_text("1 node with warnings")
-    expect(editor.locator(".ytick")).to_have_text(["category", "long"])
+    expect(editor.locator(".ytick")).to_have_text(["long", "category"])  # from the bottom
     picture(page, "rows-scores")
