@@ -1,4 +1,4 @@
-"""The package beside older libraries, and its wheels on other systems.
+"""The package beside older and the newest libraries, and its wheels on other systems.
 
 Each old environment runs a selection of the project's own tests.
 """
@@ -35,6 +35,11 @@ KERNEL_TESTS = """
     integration/test_running.py::test_cancelling_ends_the_kernel_and_what_it_started
 """
 
+BROWSER_JOB = "--tier=long e2e/test_other_extensions.py"
+
+DASK_TESTS = "services/security/test_dask_roles.py integration/test_preload.py"
+"""These must pass with a new release of Dask before its upper bound is raised."""
+
 LOWEST = {
     "": KERNEL_TESTS,
     "ai arrow dashboard mesh nodejs notify ocr serving sql tables telemetry": """
@@ -67,6 +72,7 @@ EXISTING = {
     "jupyter-client==7.4.9 traitlets==5.7.1",
     "spyder": f"{_DATA} ipykernel==6.29.5 ipython==8.27.0 ipywidgets==8.1.2 jupyter-server==2.14.1",
 }
+OLDER_STACK = f"{_DATA} scipy==1.13.1 pyarrow==16.1.0 dask[dataframe]==2024.8.0"
 
 
 def requirements(extras):
@@ -139,6 +145,30 @@ def test_an_existing_environment_keeps_its_versions_and_works(name, wheel, tmp_p
     run_main_job(programs, tmp_path)
     in_browser = "e2e/test_first_notebook.py::test_the_canvas_answers_while_a_cell_runs"
     run_tests(programs, f"{KERNEL_TESTS} {in_browser}")
+
+
+def test_the_newest_versions_work_beside_other_extensions(wheel, tmp_path):
+    programs = make_environment(tmp_path / "newest")
+    extensions = ("jupyter-ai", "jupyter-server-documents", "jupyterlab-git", "jupyterlab-lsp")
+    install(programs, f"{wheel}[agents,tables]", *extensions)
+    run_main_job(programs, tmp_path)
+    run_tests(programs, DASK_TESTS)
+    run_tests(programs, BROWSER_JOB)
+
+
+@pytest.mark.parametrize("installer", ["pip", "uv"])
+def test_an_older_stack_keeps_numpy_1_parquet_and_dask(installer, wheel, tmp_path):
+    programs = make_environment(tmp_path / "older")
+    install(programs, "pip", *OLDER_STACK.split())
+    if installer == "pip":
+        call(programs / "pip", "install", "-q", f"{wheel}[guide]", cwd=tmp_path)
+    else:
+        install(programs, f"{wheel}[guide]")
+    assert frozen(programs) >= {"numpy==1.26.4", "pandas==2.2.2", "jupyterlab==4.2.5"}
+    own_code = "import dask.dataframe, pandas; pandas.DataFrame({'a': [1]}).to_parquet()"
+    call(programs / "python", "-c", own_code, cwd=tmp_path)
+    run_main_job(programs, tmp_path)
+    run_tests(programs, BROWSER_JOB)
 
 
 @pytest.mark.parametrize("system", ["aarch64-apple-darwin", "x86_64-apple-darwin", "windows"])

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.notebook.drawn.record import FLOW_MIME
 from vgd_kernel.notebook.front_ends import is_voila
+from vgd_kernel.notebook.server_execution import is_interactive
 from vgd_kernel.toolkit.convert.svg import draw
 from vgd_kernel.toolkit.python.libraries import import_failure, is_missing
 from vgd_kernel.toolkit.security.secret_stripping import without_secrets
@@ -70,5 +71,4 @@ def _is_watched() -> bool:
     if "IPython" not in sys.modules or is_voila():
         return True
     kernel = getattr(sys.modules["IPython"].get_ipython(), "kernel", None)
-    request = kernel.get_parent("shell").get("content", {}) if kernel is not None else {}
-    return bool(request.get("allow_stdin", True))
+    return kernel is None or is_interactive(kernel.get_parent("shell"))

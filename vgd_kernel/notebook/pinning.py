@@ -18,6 +18,7 @@ from pathlib import PurePath
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.document.pins import pins_of, truncation_of, without_pins
 from vgd_kernel.model.registry import entry_name, has_role
+from vgd_kernel.notebook.server_execution import is_interactive
 from vgd_kernel.settings import whole_environment
 
 logger = logging.getLogger(__name__)
@@ -44,8 +45,7 @@ def is_unattended() -> bool:
         return True
     shell = sys.modules["IPython"].get_ipython() if "IPython" in sys.modules else None
     if (kernel := getattr(shell, "kernel", None)) is not None:
-        # papermill and nbconvert cannot prompt for input; requests of a canvas have no such field
-        return not kernel.get_parent("shell").get("content", {}).get("allow_stdin", True)
+        return not is_interactive(kernel.get_parent("shell"))
     return _descends_from_runner()
 
 

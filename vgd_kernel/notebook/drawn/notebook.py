@@ -29,6 +29,7 @@ from typing import Any
 
 from vgd_kernel.notebook.comms import is_control_message
 from vgd_kernel.notebook.front_ends import voila_notebook_name
+from vgd_kernel.notebook.server_execution import is_interactive
 from vgd_kernel.settings import whole_environment
 from vgd_kernel.toolkit.python.syntax import parse_python
 
@@ -58,7 +59,7 @@ class Cell:
         repetition: How often this kernel has run the same source before. Counted only without an
             ID.
         origin: The notebook information that the front end sent, if any.
-        is_unattended: Whether the front end cannot prompt for input, like papermill and nbconvert.
+        is_unattended: Whether a tool such as papermill or nbconvert runs the cell.
     """
 
     id: str
@@ -161,7 +162,7 @@ def running_cell() -> Cell | None:
         execution,
         repetition=0 if id else max(0, _history().count(source.rstrip("\n")) - 1),
         origin=origin if isinstance(origin, Mapping) else {},
-        is_unattended=not content.get("allow_stdin", True),
+        is_unattended=not is_interactive(parent),
     )
     _running.clear()
     _running[execution] = cell

@@ -6,6 +6,7 @@
 import type { YCodeCell } from '@jupyter/ydoc';
 import type { JupyterFrontEnd } from '@jupyterlab/application';
 import type { Cell, CodeCell } from '@jupyterlab/cells';
+import { PageConfig } from '@jupyterlab/coreutils';
 import type { Notebook, NotebookPanel } from '@jupyterlab/notebook';
 import type { PartialJSONObject } from '@lumino/coreutils';
 import { Widget } from '@lumino/widgets';
@@ -69,8 +70,10 @@ export function storeOutput(
   const sharedModel = place.cell.model.sharedModel as YCodeCell;
   const outputs = sharedModel.ymodel.get('outputs') as Outputs;
   const output = outputs.get(place.index);
-  const before = output?.get('data');
-  if (!output || !isObject(before)) return;
+  // jupyter-server-documents stores plain objects, which cannot be changed in place
+  if (!output?.get) return;
+  const before = output.get('data');
+  if (!isObject(before)) return;
   const after = { ...before, ...data };
   if (sameJson(before, after)) return;
   sharedModel.transact(() => {
@@ -87,7 +90,7 @@ export function markChanged({ context }: OutputHost): void {
 interface Outputs {
   get(
     index: number
-  ): { get(key: string): unknown; set(key: string, value: unknown): void } | undefined;
+  ): { get?(key: string): unknown; set(key: string, value: unknown): void } | undefined;
 }
 
 /** Runs all cells up to and including an output's cell. Returns the error text, or empty. */
@@ -118,10 +121,28 @@ export async function runCells(
     if (app.shell.currentWidget !== notebook) content.node.focus({ preventScroll: true });
     content.activeCellIndex = content.widgets.indexOf(each);
     await app.commands.execute('notebook:run-cell');
+    if (isServerExecuting()) await untilIdle(each.model.sharedModel as YCodeCell);
     const error = errorOf(each);
     if (error) return error;
   }
   return '';
+}
+
+/** Whether the server sends cells to the kernel. Running a cell then only adds it to a queue. */
+export function isServerExecuting(): boolean {
+  return PageConfig.getOption('serverSideExecution') === 'true';
+}
+
+function untilIdle(cell: YCodeCell): Promise<void> {
+  return new Promise(resolve => {
+    const check = (): void => {
+      if (cell.executionState === 'running') return;
+      cell.changed.disconnect(check);
+      resolve();
+    };
+    cell.changed.connect(check);
+    check();
+  });
 }
 
 /** Whether an output's cell is running now, which means that the kernel has its flow. */
