@@ -114,10 +114,10 @@ def enter_password(page, password=PASSWORD):
 def show_readings(page, client):
     for value in (70, 74, 71.5):
         client.send("plant", "oven", {"payload": value})
-    client.send("plant", "alarm", {"payload": "**Too hot** <img src=x>"})
+    client.send("plant", "alarm", {"payload": "**Too hot** <img src=x>", "alarm": True})
     client.send("plant", "batches", {"payload": BATCHES})
     expect(page.locator(".number")).to_contain_text("71.5 °C")
-    expect(page.locator(".text")).to_contain_text("Too hot <img src=x>")
+    expect(page.locator(".alarm [role=alert]")).to_contain_text("Too hot <img src=x>")
     expect(page.get_by_role("table")).to_be_visible()
     expect(page.locator(".chart .js-line")).to_be_attached()
 

@@ -8,14 +8,16 @@ field in ``free_text_fields``.
 from __future__ import annotations
 
 import secrets
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 from functools import partial
+from typing import Any
 
 from vgd_kernel.engine.planning.compile import NodePlan, Plan
 from vgd_kernel.engine.planning.environment import Environment
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.toolkit.runtime.path_templates import VARIABLE
 from vgd_kernel.toolkit.runtime.platform_context import Batch
 
 
@@ -38,6 +40,7 @@ def with_parameters(plan: Plan, steps: Collection[str], batch: Batch) -> Plan:
             raw = plan.flow.nodes[id]
             entry = for_fields.substituted(raw)
             _check_free_text(nodes[id], entry, with_other_texts.substituted(raw))
+            entry = {**entry, **_filled_texts(nodes[id], raw, field_values)}
             nodes[id] = _reconfigured(nodes[id], entry, environment)
     return replace(plan, nodes=nodes)
 
@@ -61,6 +64,16 @@ def _check_free_text(node: NodePlan, entry: Entry, with_other_texts: Entry) -> N
                 'choices in the form, or use the text as a value: env("name") in a formula, :name '
                 "in SQL, or ${name} as part of a path."
             )
+
+
+def _filled_texts(node: NodePlan, raw: Entry, values: Mapping[str, Any]) -> dict[str, str]:
+    """Return the free text fields that mention parameters, such as ``Sales in ${region}``."""
+    texts = {}
+    for field in getattr(node.config, "free_text_fields", ()):
+        text = raw.get(field)
+        if isinstance(text, str) and values.keys() & VARIABLE.findall(text):
+            texts[field] = VARIABLE.sub(lambda it: str(values.get(it["name"], it[0])), text)
+    return texts
 
 
 def _reconfigured(node: NodePlan, entry: Entry, environment: Environment) -> NodePlan:

@@ -239,6 +239,7 @@ class Listener:
             ws="websockets-sansio",
             lifespan="off",
             log_config=None,
+            log_level="warning",  # or else it logs two lines for every WebSocket
             access_log=False,
             server_header=False,
             date_header=False,

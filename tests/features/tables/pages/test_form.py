@@ -429,3 +429,20 @@ async def test_an_upload_may_unpack_to_ten_times_the_upload_limit(folder, name, 
         view = await submit(site, orders=upload(6000))
         assert view["state"] == "failed"
         assert "than 0.04 MB" in str([view["errors"], site.logs("warn")])
+
+
+async def test_a_choice_names_a_column_and_titles_show_the_entries():
+    by = {"name": "by", "type": "choice", "choices": ["city", "item"]}
+    async with serving(
+        form("group", fields=[ORDERS, by, NAME]),
+        node("group", "group rows", "chart", by=["${by}"]),
+        node("chart", "plot", "page", kind="bar", title="Orders by ${by}"),
+        node("page", "report", title="For ${name}"),
+    ) as site:
+        orders = "o.csv", b"city,item\nBonn,nut\nLyon,nut\n"
+        for column, groups in {"city": ["Bonn", "Lyon"], "item": ["nut"]}.items():
+            view = await submit(site, orders=orders, by=column, name="${by}")
+            (report,) = view["reports"]
+            assert (report["title"], texts(report)) == ("For ${by}", [f"Orders by {column}"])
+            assert report["rows"][0]["tiles"][0]["figure"]["data"][0]["x"] == groups
+        assert view["entries"] == ["Orders: o.csv", "By: item", "Name: ${by}"]

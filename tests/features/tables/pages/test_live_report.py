@@ -194,3 +194,27 @@ async def test_a_slow_viewer_skips_to_the_latest_view():
     may_send.set()
     assert await sent.get() == {"view": {"n": 99}}
     following.cancel()
+
+
+async def test_an_alarm_is_a_banner_at_the_top_until_the_next_text():
+    async with serving(node("page", "report", url="/page")) as site:
+        browser = await site.visit()
+        site.run.send("page", {"topic": "Oven", "payload": 210})
+        site.run.send("page", {"topic": "State", "payload": "Too hot", "alarm": True})
+        view = await browser.view(lambda view: len(texts(view)) == 2)
+        assert [row["tiles"][0]["kind"] for row in view["rows"]] == ["alarm", "number"]
+        site.run.send("page", {"topic": "State", "payload": "Normal"})
+        view = await browser.view(lambda view: "State Normal" in texts(view))
+        assert [row["tiles"][0]["kind"] for row in view["rows"]] == ["number", "text"]
+
+
+async def test_a_chart_of_plain_numbers_has_the_name_and_unit_of_their_node():
+    async with serving(
+        node("air", "change", "chart", name="Humidity", rules=[]),
+        node("chart", "plot", "page"),
+        node("page", "report", url="/page", units={"Humidity": "%"}),
+    ) as site:
+        site.run.send("air", {"topic": "bme280", "payload": 40})
+        view = await (await site.visit()).view(texts)
+        assert texts(view) == ["Humidity"]
+        assert view["rows"][0]["tiles"][0]["figure"]["layout"]["yaxis"]["title"] == {"text": "%"}

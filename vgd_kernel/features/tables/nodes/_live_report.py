@@ -8,7 +8,12 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.tables.nodes._page.layout import Tile, view_of
-from vgd_kernel.features.tables.nodes._page.rolling import extended, is_single_reading
+from vgd_kernel.features.tables.nodes._page.rolling import (
+    extended,
+    has_unnamed_values,
+    is_single_reading,
+    with_value_label,
+)
 from vgd_kernel.features.tables.nodes._report_parts import check_room, layout_of, part_of
 from vgd_kernel.features.tables.nodes.plot import Plot
 from vgd_kernel.features.tables.pages.broadcast import Broadcast
@@ -100,8 +105,11 @@ class LiveReport:
                 if isinstance(config, Plot) and config.window:
                     topic = ""  # the window of a plot has the rows of all topics
                     arrival.msg.pop("topic", None)
+                name = names.get(sender, "")
+                if isinstance(config, Plot) and has_unnamed_values(arrival.msg.get("payload")):
+                    name = self._label_chart(arrival.msg, sender, config) or name
                 try:
-                    content = await self._render(arrival, sender, names.get(sender, ""))
+                    content = await self._render(arrival, sender, name)
                 except FlowError as error:
                     self._ctx.error(error, arrival.msg)
                     continue
@@ -113,10 +121,24 @@ class LiveReport:
         if self._arrivals:
             self._update_soon()
 
+    def _label_chart(self, msg: Message, id: str, plot: Plot) -> str:
+        """Put the unit on a chart of plain numbers, and return its name or that of their node."""
+        upstream = self._ctx.upstream()
+        senders = upstream[id].senders if id in upstream else ()
+        source = upstream[senders[0]].config if len(senders) == 1 else None
+        quantity = source.name if source else ""
+        units = self._node.units
+        unit = units.get(plot.title or plot.name) or units.get(quantity) or msg.get("unit")
+        if label := unit or quantity:
+            msg["payload"] = with_value_label(msg["payload"], str(label))
+        return plot.name or quantity
+
     async def _render(self, arrival: _Arrival, sender: str, name: str) -> dict[str, Any]:
         part = await asyncio.to_thread(part_of, self._node, arrival.msg, sender, name)
         part = part.redacted()
         tiles = [tile._asdict() for tile in part.tiles]
+        if arrival.msg.get("alarm") and tiles[0]["kind"] == "text":
+            tiles[0]["kind"] = "alarm"
         return {"tiles": tiles, "warnings": part.warnings, "time": arrival.time_s}
 
     def _publish(self) -> None:
@@ -132,7 +154,8 @@ class LiveReport:
         tiles: list[Tile] = []
         for section in sections:
             # the topic is the title already, unless the sender's name or columns are
-            has_other_title = names.get(section["sender"]) or len(section["tiles"]) > 1
+            is_named = names.get(section["sender"]) or section["tiles"][0]["kind"] == "figure"
+            has_other_title = is_named or len(section["tiles"]) > 1
             shares_title = has_other_title and counts[section["sender"]] > 1
             topic = redact(section["topic"]) if shares_title else ""
             footer = {"time": section["time"], "topic": topic}

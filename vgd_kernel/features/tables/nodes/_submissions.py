@@ -72,4 +72,6 @@ def _for_visitor(failure: BaseException, *, has_upload: bool) -> str:
         is_about_table = isinstance(failure, MissingColumnError) or failure.bad_rows is not None
         if is_about_table:
             return f"{redact(failure.seen)}. Check your file."
+    if has_upload:
+        return "The submission could not be processed. Check your file, or ask this page's owner."
     return "The submission could not be processed. Ask the owner of this page."

@@ -134,6 +134,7 @@ class Plot(Node):
         best_for=("chart",),
     )
     always_returns: ClassVar[bool] = True
+    free_text_fields: ClassVar[Sequence[str]] = ("title",)
 
     kind: Kind = Field(default="line", title="Chart type")
     property: PathText = text_field("payload", title="Property")

@@ -143,6 +143,11 @@ class FormPage:
         except BaseException:
             self._unfinished -= 1
             raise
+        submission.entries = [
+            f"{self._fields[name].to_json()['label']}: {value}"
+            for name, value in values.items()
+            if value is not None
+        ]
         self._submissions[submission.token] = submission
         self._spawn(self._process(submission, uploads))
         return submission

@@ -17,6 +17,7 @@ class Submission:
         values: The value of each field by name; of an upload, its table or bytes.
         max_unpacked_bytes: The size to which an uploaded table may unpack.
         file_names: The name of each uploaded file, by field.
+        entries: The filled-in fields with their labels, which are shown above the results.
         warnings: Those from reading the uploaded tables.
         reports: The views of the reports to show (`layout.view_of`), under any keys.
         folder: A private temporary folder. Its files become the visitor's downloads.
@@ -27,6 +28,7 @@ class Submission:
         self.values = values
         self.max_unpacked_bytes = max_unpacked_bytes
         self.file_names: dict[str, str] = {}
+        self.entries: list[str] = []
         self.warnings: list[str] = []
         self.reports: dict[str, dict[str, Any]] = {}
         self.downloads: dict[str, Path] = {}
@@ -48,6 +50,7 @@ class Submission:
             {
                 "state": "done",
                 "text": "Done.",
+                "entries": self.entries,
                 "reports": list(self.reports.values()),
                 "downloads": list(self.downloads),
                 "warnings": [] if self.reports else self.warnings,  # a report prints them

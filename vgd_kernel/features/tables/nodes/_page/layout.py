@@ -25,7 +25,7 @@ class Tile(NamedTuple):
         topic: Shown beside the age.
     """
 
-    kind: Literal["figure", "table", "text", "number"]
+    kind: Literal["figure", "table", "text", "number", "alarm"]
     html: str
     is_wide: bool = False
     figure: dict[str, Any] | None = None
@@ -48,10 +48,12 @@ def markdown(text: str) -> str:
 
 
 def view_of(tiles: Sequence[Tile], warnings: Sequence[str], layout: Layout) -> dict[str, Any]:
-    """Return a report as JSON: its numbers in the first row, then the other tiles in a grid."""
+    """Return a report as JSON: its alarms, a row of its numbers, and a grid of the rest."""
+    alarms = [tile for tile in tiles if tile.kind == "alarm"]
     numbers = [tile for tile in tiles if tile.kind == "number"]
-    others = [tile for tile in tiles if tile.kind != "number"]
-    rows = [("numbers", numbers), *(("row", row) for row in _rows(others, layout.columns))]
+    others = [tile for tile in tiles if tile.kind not in ("alarm", "number")]
+    rows = [("row", alarms), ("numbers", numbers)]
+    rows += [("row", row) for row in _rows(others, layout.columns)]
     return {
         "title": layout.title,
         "introduction": layout.introduction,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from vgd_kernel.features.tables.nodes._figure import MAX_COLORS, Json
+from vgd_kernel.features.tables.nodes._figure import MAX_COLORS, Json, as_text
 
 WINDOW = 300
 """The points of each line: five minutes at one reading a second."""
@@ -22,6 +22,19 @@ def _is_single_point(trace: Any) -> bool:
     if not isinstance(trace, dict) or trace.get("mode") != "lines" or "xaxis" in trace:
         return False
     return isinstance(trace.get("y"), list) and len(trace["y"]) == 1
+
+
+def has_unnamed_values(payload: Any) -> bool:
+    """Return whether a payload is a chart of plain numbers, whose axis *plot* calls "value"."""
+    match payload:
+        case {"layout": {"yaxis": {"title": {"text": "value"}}}}:
+            return True
+    return False
+
+
+def with_value_label(chart: Json, label: str) -> Json:
+    axis = {**chart["layout"]["yaxis"], "title": {"text": as_text(label)}}
+    return {**chart, "layout": {**chart["layout"], "yaxis": axis}}
 
 
 def extended(chart: Json | None, reading: Json, time_s: float) -> Json:

@@ -109,9 +109,11 @@ function showSubmission(view) {
   if (isNew(byId('form'), errors)) showErrors(new Map(Object.entries(errors)));
 
   const results = byId('results');
-  if (isNew(results, [downloads, warnings, reports.length])) {
+  const entries = view.entries?.join(' · ') ?? '';
+  if (isNew(results, [entries, downloads, warnings, reports.length])) {
     purgeCharts(results);
     results.replaceChildren(
+      element('p', { hidden: !entries }, entries),
       ...warnings.map(warning => element('p', { className: 'tile warnings' }, warning)),
       element('div', { className: 'downloads' }, ...downloads.map(downloadButton)),
       ...reports.map(reportFrame)

@@ -44,7 +44,8 @@ function showReport(box, report) {
 
 function emptyTile({ kind }) {
   const body = element('div');
-  if (kind === 'text') body.setAttribute('aria-live', 'polite'); // such as an alarm
+  if (kind === 'text') body.setAttribute('aria-live', 'polite');
+  if (kind === 'alarm') body.setAttribute('role', 'alert');
   return element(
     'section',
     { className: `tile ${kind}` },
@@ -56,13 +57,13 @@ function emptyTile({ kind }) {
 function showTile(body, { html }) {
   const before = body.querySelector('.scrolled');
   const hadFocus = before === document.activeElement;
-  const scrollLeft = before?.scrollLeft ?? 0;
+  const { scrollLeft = 0, scrollTop = 0 } = before ?? {};
   purgeCharts(body);
   body.innerHTML = html;
   for (const unused of body.querySelectorAll('img, h2:empty')) unused.remove();
   const table = body.querySelector('.scrolled');
   if (!table) return;
-  Object.assign(table, { tabIndex: 0, scrollLeft });
+  Object.assign(table, { tabIndex: 0, scrollLeft, scrollTop });
   if (hadFocus) table.focus({ preventScroll: true });
 }
 
