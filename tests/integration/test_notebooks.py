@@ -57,7 +57,7 @@ def test_a_modbus_device_raises_an_alarm_on_the_page_of_an_edge_worker(guide: Gu
     assert guide.results("29_a_live_page") == {
         "changes": ["Normal", "**Alarm:** the oven is above 200 °C."],
         "worker": "line-1",
-        "tiles": ["number", "figure", "text"],
+        "tiles": ["number", "figure", "alarm"],
     }
 
 
