@@ -329,7 +329,7 @@ class DuckDriver:
         query = f"FROM {SOURCE} SELECT {typed} LIMIT 0"
         if table.primary_key:  # CREATE TABLE AS takes no constraints
             own_types = map(str, self._connection.sql(query).types)
-            keyed = table._replace(columns=dict(zip(table.columns, own_types, strict=True)))
+            keyed = table.with_duckdb_types(own_types)
             self._connection.execute(f"{create} {target} ({keyed.definition})")
         else:
             self._connection.execute(f"{create} {target} AS {query}")

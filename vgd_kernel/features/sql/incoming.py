@@ -87,6 +87,17 @@ class Incoming(NamedTuple):
             return list(self.data[at].to_pylist())
         return [row[at] for row in self.data]
 
+    def with_duckdb_types(self, types: Iterable[str]) -> Incoming:
+        """Return the table with DuckDB's own types, but JSON for nested values of unknown type.
+
+        DuckDB takes empty lists for lists of integers, which tomorrow's items would not fit.
+        """
+        columns = dict(zip(self.columns, types, strict=True))
+        for field in self.data.schema:
+            if _has_untyped_items(field.type):
+                columns[field.name] = "JSON"
+        return self._replace(columns=columns)
+
     def without(self, name: str) -> Incoming:
         """Return the table without a column."""
         at = list(self.columns).index(name)
@@ -170,6 +181,11 @@ class Bound:
 
     rows: list[list[Any]]
     tables: list[Incoming]
+
+
+def _has_untyped_items(type: Any) -> bool:
+    items = (type.field(at).type for at in range(type.num_fields))
+    return any(str(item) == "null" or _has_untyped_items(item) for item in items)
 
 
 def _has_time_of_day(cell: Any) -> bool:

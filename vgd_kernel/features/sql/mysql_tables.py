@@ -28,9 +28,14 @@ _COLLATIONS = """SELECT lower(column_name), collation_name FROM information_sche
     AND collation_name IS NOT NULL ORDER BY column_key = '', table_name, ordinal_position"""
 
 
+def column_type(type: str) -> str:
+    """Return MySQL's type for that of an incoming column."""
+    return _TYPES.get(type, type)
+
+
 def write(cursor: Any, target: str, table: Incoming, create: str, rows: Iterator[Any]) -> None:
     """Create a table unless ``create`` is empty, and insert many rows with each statement."""
-    types = {quoted(name, "mysql"): _TYPES.get(x, x) for name, x in table.columns.items()}
+    types = {quoted(name, "mysql"): column_type(x) for name, x in table.columns.items()}
     if "TEMPORARY" in create:
         types |= _text_types(cursor, table)
     text_keys = [name for name in table.primary_key if table.columns[name] == "TEXT"]

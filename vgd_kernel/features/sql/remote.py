@@ -78,7 +78,8 @@ _MYSQL_DECIMAL, _MYSQL_STRINGS, _MYSQL_BINARY = 246, range(247, 256), 63  # the 
 _NO_ZONES = "This server's times have no zone. Convert them to UTC without a zone, or to text."
 _UNTYPED = (
     "(An empty incoming column is text, and codes may have been read as numbers. PostgreSQL "
-    'converts neither: set the types in "read table".)'
+    'converts neither: set the types in "read table". For ISO dates in text, use CAST or '
+    "Write to table.)"
 )
 _RECREATED = (
     "The connection was replaced, and the setup has created its temporary tables again. They lack "

@@ -470,8 +470,9 @@ class Session:
             return Fetched()
         if if_exists == "upsert":
             upsert = Upsert(self._driver, dialect, target, self.database.key_columns)
-            warnings += upsert.write(table, is_new=is_new)
-            return Fetched(changed=len(table.data), warnings=set(warnings), notes=notes)
+            fetched = upsert.write(table, is_new=is_new)
+            fetched.notes |= notes
+            return fetched
         if if_exists == "replace":
             if hasattr(self._driver, "check_unreferenced"):  # other engines refuse the DROP
                 self._driver.check_unreferenced(name)

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.sql.incoming import Incoming, quoted
 from vgd_kernel.features.sql.model import SqlError
+from vgd_kernel.features.sql.mysql_tables import column_type
 from vgd_kernel.features.sql.results import Fetched
 from vgd_kernel.features.sql.statements import parse_script
 
@@ -34,20 +35,26 @@ class Upsert:
         """``target`` is the table's quoted name."""
         self._driver, self._dialect, self._target, self._keys = driver, dialect, target, keys
 
-    def write(self, table: Incoming, *, is_new: bool) -> list[str]:
-        """Store the rows, and return warnings.
+    def write(self, table: Incoming, *, is_new: bool) -> Fetched:
+        """Store the rows, and add the columns that the stored table lacks.
 
         Raises:
-            SqlError: A key is missing, empty or repeated, or the stored table lacks a column.
+            SqlError: A key is missing, empty or repeated.
         """
         keys = _checked_keys(table, self._keys)  # first, since MySQL cannot roll a CREATE back
         if self._dialect == "postgresql":  # else two writers could both insert a new key
             self._run("SELECT pg_advisory_xact_lock(hashtext(?))", self._target)
         if is_new:
-            empty = table._replace(data=table.data[:0], uneven={}, primary_key=keys)
+            typed, _ = _fitted(table, keys)
+            empty = _without_rows(typed)._replace(primary_key=keys)
             self._driver.write(self._target, empty, "CREATE TABLE IF NOT EXISTS")
         stored = self._run(f"SELECT * FROM {self._target} LIMIT 0").columns
         table, cleared = _fitted(table, stored)
+        notes = set()
+        if added := [name for name in table.columns if not _spelling(name, stored)]:
+            self._add_columns(table, added)
+            stored = [*stored, *added]
+            notes.add(f'Added columns to table "{table.name}": {", ".join(added)}.')
         names = {name: self._quoted(_spelling(name, stored)) for name in table.columns}
         columns, key_columns = list(names.values()), [names[key] for key in keys]
         warnings = self._stage(table, columns)
@@ -57,7 +64,21 @@ class Upsert:
         self._merge(columns, key_columns, values)
         if self._dialect != "mysql":
             self._run(f"DROP TABLE {_STAGE}")
-        return warnings
+        return Fetched(changed=len(table.data), warnings=set(warnings), notes=notes)
+
+    def _add_columns(self, table: Incoming, names: list[str]) -> None:
+        """Add columns with the types that a new table would have. MySQL commits that at once."""
+        if self._dialect == "duckdb":  # it has types of its own for lists and objects
+            self._driver.write(_STAGE, _without_rows(table), "CREATE TEMPORARY TABLE")
+            calls = (f"typeof(first({name})) AS {name}" for name in map(quoted, table.columns))
+            [types] = self._rows(f"SELECT {', '.join(calls)} FROM {_STAGE}")
+            self._run(f"DROP TABLE {_STAGE}")
+            table = table.with_duckdb_types(types)
+        for name in names:
+            type = table.columns[name]
+            if self._dialect == "mysql":
+                type = column_type(type)
+            self._run(f"ALTER TABLE {self._target} ADD COLUMN {self._quoted(name)} {type}")
 
     def _stage(self, table: Incoming, columns: list[str]) -> list[str]:
         if self._dialect == "mysql":  # its rollback keeps temporary tables, so it cleans up here
@@ -70,12 +91,7 @@ class Upsert:
     def _refuse_merged_keys(self, keys: list[str]) -> None:
         """Refuse keys that only the stored type or collation makes equal, such as "a" and "A"."""
         names = ", ".join(keys)
-        rows: Any = self._run(
-            f"SELECT {names} FROM {_STAGE} GROUP BY {names} HAVING count(*) > 1"
-        ).rows
-        if hasattr(rows, "to_pylist"):  # DuckDB's result for a node that outputs tables
-            rows = [tuple(row.values()) for row in rows.to_pylist()]
-        if rows:
+        if rows := self._rows(f"SELECT {names} FROM {_STAGE} GROUP BY {names} HAVING count(*) > 1"):
             raise _duplicates(self._keys, rows)
 
     def _merge(self, columns: list[str], keys: list[str], values: dict[str, str]) -> None:
@@ -95,6 +111,12 @@ class Upsert:
 
     def _run(self, sql: str, *values: Any) -> Fetched:
         return self._driver.execute(parse_script(sql, self._dialect).statements[0], values, _NAMED)
+
+    def _rows(self, query: str) -> list[Any]:
+        rows: Any = self._run(query).rows
+        if hasattr(rows, "to_pylist"):  # DuckDB's result for a node that outputs tables
+            return [tuple(row.values()) for row in rows.to_pylist()]
+        return list(rows)
 
     def _quoted(self, name: str) -> str:
         return quoted(name, self._dialect)
@@ -120,21 +142,31 @@ def _checked_keys(table: Incoming, keys: Sequence[str]) -> list[str]:
 
 
 def _fitted(table: Incoming, stored: Sequence[str]) -> tuple[Incoming, list[str]]:
-    """Return the table without its empty unknown columns, and the stored columns to clear.
+    """Return the table without its new columns of unknown type, and the stored columns to clear.
 
     A flattened object that is null in all of today's records arrives as one empty column ``user``,
     instead of the stored ``user.id`` and ``user.name``.
     """
-    cleared = []
-    for name in [name for name in table.columns if not _spelling(name, stored)]:
-        if any(cell is not None for cell in table.cells(name)):
-            raise SqlError(
-                f'Table "{table.name}" has no column "{name}", so nothing was written. Add it with '
-                'ALTER TABLE, or leave it out with "select columns".'
-            )
-        table = table.without(name)
-        cleared += [x for x in stored if x.startswith(f"{name}.") and x not in table.columns]
+    cleared, incoming = [], list(table.columns)
+    for name in incoming:
+        children = [x for x in stored if x.lower().startswith(f"{name.lower()}.")]
+        is_stored = bool(_spelling(name, stored))
+        if (is_stored and not children) or any(cell is not None for cell in table.cells(name)):
+            continue
+        cleared += [child for child in children if not _spelling(child, incoming)]
+        if not is_stored and (children or _is_untyped(table, name)):
+            table = table.without(name)
     return table, cleared
+
+
+def _is_untyped(table: Incoming, name: str) -> bool:
+    """Return whether an empty column's type is unknown. pandas makes floats of empty cells."""
+    type = table.source_types.get(name, "null")
+    return type == "null" or (type == "double" and len(table.data) > 0)
+
+
+def _without_rows(table: Incoming) -> Incoming:
+    return table._replace(data=table.data[:0], uneven={})
 
 
 def _spelling(name: str, names: Sequence[str]) -> str:

@@ -94,7 +94,8 @@ async def typed_payload(
         is_untyped = is_named(payload) or _is_untyped_query(msg, payload, untyped)
         if database.keeps_table and is_untyped:
             return []  # the first rows will create the table, with their types
-        if database.keeps_table or (untyped and not len(payload)):
+        creates_untyped = database.if_exists != "upsert"  # it adds them once they have values
+        if creates_untyped and (database.keeps_table or (untyped and not len(payload))):
             await _warn_of_untyped(ctx, payload, untyped, database, connection)
     elif payload is not msg.get("payload"):
         is_queried = "payload" in parse_script(sql, database.dialect).sources

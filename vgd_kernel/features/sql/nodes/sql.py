@@ -60,7 +60,8 @@ class Sql(NodeWithCredentials):
     table if needed. Both work in SQLite, DuckDB, PostgreSQL, MariaDB and MySQL.
 
     An **upsert** updates the stored rows that match in the **Key columns**, and adds the others. A
-    new table gets them as its primary key. Empty or repeated keys are an error.
+    new table gets them as its primary key. Empty or repeated keys are an error. New columns are
+    added to the table.
 
     **Several inputs**: SQL without placeholders and incoming tables treats its wires as
     dependencies, unless the flow listens or repeats. It runs once, after all its inputs have
@@ -173,6 +174,11 @@ class Sql(NodeWithCredentials):
     def matches_ids(self) -> bool:  # type: ignore[override]  # it depends on a field
         """Whether it recognizes the branches of a message by their id."""
         return len(self.table_names()) > 1
+
+    @property
+    def reports_load(self) -> bool:
+        """Whether a job's log shows its info lines, such as the columns that it has added."""
+        return self.if_exists == "upsert"
 
     def ignores_message(self) -> bool:
         """Return whether it takes neither values, tables nor a sequence from its messages."""
