@@ -50,7 +50,11 @@ export interface FieldsProps {
   readonly onChange: (change: Draft) => void;
 }
 
-export function Fields(given: FieldsProps): JSX.Element {
+/** The children go between the main fields and the sections. */
+export function Fields({
+  children,
+  ...given
+}: FieldsProps & { readonly children?: JSX.Element | null }): JSX.Element {
   const props = { ...given, values: withImpliedModes(given.fields, given.values) };
   const shown = props.fields.filter(field => isShown(field, props.values));
   const sections = [...new Set(shown.map(field => field.section))].filter(Boolean);
@@ -61,6 +65,7 @@ export function Fields(given: FieldsProps): JSX.Element {
         .map(field => (
           <FieldRow key={field.key} {...props} field={field} />
         ))}
+      {children}
       {sections.map(section => {
         const inside = shown.filter(field => field.section === section);
         return (

@@ -17,6 +17,8 @@ export function propertiesPart(fields: readonly Field[], type: NodeType): FormPa
   const known = cache.get(fields);
   if (known) return known;
   const isStep = type.inputs > 0 && !type.config;
+  // most users of such a node need the token, so it precedes the optional sections
+  const hasToken = 'token' in type.credentials;
   const Body = (props: PartProps): JSX.Element => (
     <>
       <Fields
@@ -25,8 +27,10 @@ export function propertiesPart(fields: readonly Field[], type: NodeType): FormPa
         findings={props.findings}
         path=""
         onChange={props.onChange}
-      />
-      <SecretFields type={type} values={props.values} />
+      >
+        {hasToken ? <SecretFields type={type} values={props.values} /> : null}
+      </Fields>
+      {hasToken ? null : <SecretFields type={type} values={props.values} />}
       {isStep ? <StepFields {...props} /> : null}
       {type.help ? (
         <details className="vgd-form-help">
