@@ -143,6 +143,33 @@ async def test_retries_and_backfills_append_each_record_once(schedule, api, root
     assert await watermarks(schedule, job) == []
 
 
+async def test_only_its_own_retry_replaces_the_file_of_an_increment(schedule, api, root):
+    flow = Flow("load")
+    orders = new_orders(flow, api)
+    orders.write_table("{date}.parquet").python(TROUBLE).sql(
+        table="orders", if_exists="upsert", keys=["id"], file="shop.db"
+    )
+    job = await create(schedule, flow, trigger=DAILY, retries={"times": 1, "delay_s": 0})
+    api.orders = [order(1, at(1), goal=None, note="first")]
+    first = await run_once(schedule, job, due_time=at(1))
+    assert "is empty" not in (root / first.folder / "log.txt").read_text()
+
+    api.orders.append(order(2, at(2), goal={"title": "v1"}))
+    (root / "crash").touch()
+    run = await run_once(schedule, job, due_time=at(2))
+    assert (run.state, run.attempt) == ("succeeded", 2), run.error
+    log = (root / run.folder / "log.txt").read_text()
+    assert f"Read 1 row, 1 page, since {at(1)}, up to {at(2)}." in log
+    assert 'Added columns to table "orders": goal.title.' in log
+
+    api.orders.append(order(3, at(3)))
+    await schedule.change(job.id, {"retries": {"times": 0}})
+    assert "append=True" in (await run_once(schedule, job, due_time=at(2))).error
+    table = pd.read_parquet("2026-03-02.parquet")
+    assert (list(table["id"]), "note" in table) == ([2], True)
+    assert await watermarks(schedule, job) == [at(2)]
+
+
 async def test_a_retry_from_the_failed_step_commits_the_watermark_once(schedule, api, root):
     flow = Flow("load")
     new_orders(flow, api).python(TROUBLE).write_table("orders.csv", append=True)

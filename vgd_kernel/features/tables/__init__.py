@@ -15,7 +15,8 @@ ambiguous values stay text. Its warnings travel with the message to the report.
 - `nodes._formats`: the reader, starting at `reader`, with one module for each guess (`separators`,
   `layout`, `numbers`, `dates`, `encodings`). Encoding detection itself is shared with the documents
   feature and lives in `vgd_kernel.system.encodings`.
-- `nodes._api`: the requests, pages and watermarks of *read api*.
+- `nodes._api`: the requests, pages and watermarks of *read api*. `nodes._api_files` and
+  `flow_checks` keep its increments from replacing each other in a file.
 - `inspection`: previews for forms. The kernel runs the upstream steps; for any other upstream node
   it uses the last message from a run.
 - `nodes._planning`: how nodes reach `plan`. `settings`: when it applies, and its limits.

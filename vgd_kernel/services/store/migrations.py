@@ -254,6 +254,7 @@ MIGRATIONS: tuple[str, ...] = (
         PRIMARY KEY (job, source)
     ) STRICT
     """,
+    "ALTER TABLE job_watermark ADD COLUMN schema TEXT NOT NULL DEFAULT ''",
 )
 """One script per schema version; released ones are never changed, only followed by others."""
 

@@ -29,12 +29,14 @@ class Watermark:
         step: The name of the source's node.
         value: As the source spells it.
         seen: Hashes of the delivered records with this very value. More of those may appear later.
+        schema: The columns and types that it has delivered, as an Arrow schema in Base64.
     """
 
     step: str
     column: str
     value: str
     seen: list[str]
+    schema: str = ""
 
 
 @dataclass(slots=True)
@@ -46,12 +48,14 @@ class RunWatermarks:
         proposed: Where it will stand if the run succeeds.
         held: For sources that must not advance, the step whose error was caught.
         may_overlap: The job allows several runs at once, which would load the same records.
+        files: Hashes of the names of the files that the run has created, and so may replace.
     """
 
     stored: dict[str, Watermark] = field(default_factory=dict)
     proposed: dict[str, Watermark] = field(default_factory=dict)
     held: dict[str, str] = field(default_factory=dict)
     may_overlap: bool = False
+    files: list[str] = field(default_factory=list)
 
     def warnings(self) -> list[str]:
         """Return why watermarks stay where they are, although the run has succeeded."""
@@ -89,6 +93,7 @@ class WatermarkLog:
                 merged.proposed = _watermarks(entry["proposed"]) | merged.proposed
                 merged.held |= entry["held"]
                 merged.may_overlap |= entry["may_overlap"]
+                merged.files += entry.get("files", ())
         return merged
 
     def add(self, entry: RunWatermarks) -> None:

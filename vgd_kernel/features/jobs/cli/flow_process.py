@@ -177,6 +177,7 @@ class _Watcher:
         self.error_types: dict[str, str] = {}
         self.steps: set[str] = set()
         self.table_steps: set[str] = set()
+        self.load_steps: set[str] = set()
         self._warnings: Counter[str] = Counter()
         self._folder = folder
         self._recorded_bytes = 0
@@ -202,6 +203,8 @@ class _Watcher:
                     self.table_steps.remove(node)
                     text = f'The log has more warnings of "{self.names.get(node, node)}".'
                 add_warning(self._folder, redact(text))
+            case LogRecord(level="info", node=node, text=text) if node in self.load_steps:
+                say(f'vgd: info: node "{self.names[node]}" {redact(text)}', error=True)
             case StatusChanged(node=node, text=text) if text:
                 self.text = f"{self.names.get(node, node)}: {text}"
 
@@ -281,6 +284,9 @@ async def _run(
     watcher.steps = set(filter(graph.is_step, graph.nodes))
     kinds = {id: kind for id in graph.nodes if (kind := graph.kind(id))}
     watcher.table_steps = {id for id, kind in kinds.items() if kind.spec.category == "data"}
+    for id, kind in kinds.items():
+        if hasattr(kind, "reports_load") and getattr(graph.config(id), "reports_load", False):
+            watcher.load_steps.add(id)
     confined = under_policy(document, "jobs")
     run = stop.run = await start_run(confined, installed(), options, history=history)
     reporter = asyncio.ensure_future(_report_progress(run, watcher, reports))

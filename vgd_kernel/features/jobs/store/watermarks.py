@@ -13,7 +13,7 @@ from vgd_kernel.toolkit.runtime.watermarks import WATERMARKS, RunWatermarks, Wat
 MAX_SHOWN = 20
 """Watermarks in a job's description. A parameter that changes with every run adds one each time."""
 
-_OF_JOB = "SELECT source, step, field, value, seen FROM job_watermark WHERE job = ?"
+_OF_JOB = "SELECT source, step, field, value, seen, schema FROM job_watermark WHERE job = ?"
 
 
 class WatermarkTable:
@@ -44,8 +44,11 @@ class WatermarkTable:
         the same records.
         """
         log, stored = WatermarkLog(folder / WATERMARKS), self.of(job.id)
-        proposed = _current_proposals(log.read(), stored)
+        earlier = log.read()
+        proposed = _current_proposals(earlier, stored)
         entry = RunWatermarks(stored, proposed, may_overlap=job.at_once > 1)
+        if earlier.stored == stored:  # else another run may have written them since
+            entry.files = earlier.files
         if entry != RunWatermarks() or log.file.exists():
             folder.mkdir(parents=True, exist_ok=True)
             write_atomic(log.file, entry.to_line())
@@ -63,8 +66,8 @@ def advance_watermarks(connection: sqlite3.Connection, job: str, run: RunWaterma
         if source not in run.held:
             connection.execute(
                 "INSERT OR REPLACE INTO job_watermark "
-                "SELECT id, ?, ?, ?, ?, ? FROM scheduled_job WHERE id = ?",
-                (source, new.step, new.column, new.value, json.dumps(new.seen), job),
+                "SELECT id, ?, ?, ?, ?, ?, ? FROM scheduled_job WHERE id = ?",
+                (source, new.step, new.column, new.value, json.dumps(new.seen), new.schema, job),
             )
 
 
@@ -79,6 +82,6 @@ def _current_proposals(run: RunWatermarks, stored: dict[str, Watermark]) -> dict
 
 def _by_source(rows: Sequence[Sequence[str]]) -> dict[str, Watermark]:
     return {
-        source: Watermark(step, column, value, json.loads(seen))
-        for source, step, column, value, seen in rows
+        source: Watermark(step, column, value, json.loads(seen), schema)
+        for source, step, column, value, seen, schema in rows
     }

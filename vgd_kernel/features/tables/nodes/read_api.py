@@ -80,7 +80,7 @@ class ReadApi(NodeWithCredentials):
         form={
             "url": hint(),
             "params": hint(widget="pairs"),
-            "records": hint(widget="guessed"),
+            "records": hint(widget="guessed", labels={"$": "the whole response"}),
             "paging": hint(labels=_PAGING),
             "nextPath": hint(when={"paging": ["next"]}),
             "pageParam": hint(when={"paging": ["page"]}, half=True),
@@ -114,6 +114,7 @@ class ReadApi(NodeWithCredentials):
     always_returns: ClassVar[bool] = True
     is_repeatable: ClassVar[bool] = True
     waits_after_steps: ClassVar[bool] = True
+    reports_load: ClassVar[bool] = True  # a job's log shows its info lines
 
     url: Text = text_field(title="URL")
     params: dict[str, Text | int | float] = Field(default={}, title="Query parameters")

@@ -6,6 +6,7 @@ import asyncio
 import os
 import time
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Literal
@@ -19,10 +20,12 @@ from vgd_kernel.features.tables.empty_lists import (
     is_named,
 )
 from vgd_kernel.features.tables.model import Publishing
+from vgd_kernel.features.tables.nodes._api_files import ApiFiles
 from vgd_kernel.features.tables.nodes._appends import Appends, SaveOnce
 from vgd_kernel.features.tables.nodes._file_rows import input_jumps, numbered_by
 from vgd_kernel.features.tables.nodes._formats.options import Format, Options, TableError
 from vgd_kernel.features.tables.nodes._frames import table_payload, to_frame, to_table
+from vgd_kernel.features.tables.nodes._handover import convert_payload
 from vgd_kernel.features.tables.nodes._planning import before_write, streaming
 from vgd_kernel.features.tables.nodes._step import ColumnNames
 from vgd_kernel.features.tables.nodes._submissions import submission_of
@@ -259,6 +262,7 @@ class WriteTable(TableFileNode):
         has_setting = bool(limits_of(ctx.service).file_folder)
         publishing = ctx.service(Publishing)  # type: ignore[type-abstract]  # by protocol
         appends, notes, reported = Appends(ctx), set[str](), set[str]()
+        api_files = ApiFiles(self, ctx)
 
         def store(msg: Message, name: str, once: SaveOnce) -> tuple[int, int, list[str] | None]:
             """Return the numbers of rows and escaped cells, and the result of ``once``."""
@@ -279,7 +283,8 @@ class WriteTable(TableFileNode):
             notes.update(change_notes(frame, style.format))
             has_header = not (self.append and os.path.isfile(Path(name).expanduser()))  # noqa: PTH113 - never raises
             escaped = count_escaped(frame, style, has_header=has_header)
-            save = partial(write, frame, name, self.file_style(), publishing, options)
+            configured = replace(self.file_style(), adds_columns=bool(api_files.apis))
+            save = partial(write, frame, name, configured, publishing, options)
             if self.partition_by:
                 save = partial(write_partitions, [frame], *save.args[1:])
             if "://" in name or self.append or self.partition_by:
@@ -329,4 +334,16 @@ class WriteTable(TableFileNode):
             msg["filename"] = locate(name) if has_setting else name
             return msg
 
-        return appends.deferring_rejection(ctx.parallel(streaming(ctx, self, work), at_once=1))
+        write_any = streaming(ctx, self, work)
+
+        async def receive(msg: Message) -> Message | None:
+            if not api_files.apis or not (name := self.file_name(ctx, msg)):
+                return await write_any(msg)
+            if await asyncio.to_thread(api_files.claim, locate(name), msg.get("payload")):
+                return await write_any(msg)
+            ctx.status("green", "dot", "no rows to write")
+            msg["filename"] = locate(name) if has_setting else name
+            await convert_payload(msg, keeps_arrow=False)
+            return msg
+
+        return appends.deferring_rejection(ctx.parallel(receive, at_once=1))

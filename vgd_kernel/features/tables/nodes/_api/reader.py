@@ -68,14 +68,16 @@ class ApiReader:
         try:
             request = templates.request(node, str(msg.get("url") or ""))
             if node.since:
-                records, extent = await self._new_records(request, templates)
+                reading, extent = await self._increment(request, templates)
             else:
                 records, extent = await self._all_records(request, templates)
-            reading = await asyncio.to_thread(_table, node, records)
+                reading = await asyncio.to_thread(_table, node, records)
         except FlowError as error:
             ctx.status("red", "ring", error.seen[:80])
             raise
-        show_result(ctx, f"{counted(len(records), 'row')}, {extent}", reading.warnings, began_s)
+        summary = f"{counted(len(reading.frame), 'row')}, {extent}"
+        ctx.log(f"Read {summary}.")
+        show_result(ctx, summary, reading.warnings, began_s)
         add_warnings(msg, reading.warnings)
         msg["payload"] = reading.frame
         await convert_payload(msg, keeps_arrow=ctx.may_defer)
@@ -101,8 +103,8 @@ class ApiReader:
             request = paginator.after(page)
         return records, counted(number, "page")
 
-    async def _new_records(self, first: Request, templates: Templates) -> tuple[list[Record], str]:
-        """Like `_all_records`, for those after the job's watermark; proposes the next one."""
+    async def _increment(self, first: Request, templates: Templates) -> tuple[Reading, str]:
+        """Return the table after the job's watermark and a phrase; propose the next watermark."""
         node, log = self._node, self._log
         watermarks = await asyncio.to_thread(log.read) if log else RunWatermarks()
         if watermarks.may_overlap:
@@ -115,9 +117,14 @@ class ApiReader:
         window = Window(node.since, start, watermarks.proposed.get(source))
         records, extent = await self._all_records(_since(node, first, start), templates)
         records, proposal = await asyncio.to_thread(window.select, records, self._ctx.label)
+        reading = await asyncio.to_thread(_table, node, records, start.schema if start else "")
         if log and proposal:
-            await asyncio.to_thread(log.add, RunWatermarks(proposed={source: proposal}))
-        return records, f"since {start.value}" if start else extent
+            await asyncio.to_thread(_propose, log, source, proposal, reading)
+        if start:
+            extent += f", since {start.value}"
+        if proposal:
+            extent += f", up to {proposal.value}"
+        return reading, extent
 
     def _source_key(self, request: Request, templates: Templates) -> str:
         """Give each request its own watermark, so that a run for another region skips nothing.
@@ -197,7 +204,17 @@ def _since(node: ReadApi, request: Request, start: Watermark | None) -> Request:
     return request
 
 
-def _table(node: ReadApi, records: list[Record]) -> Reading:
+def _propose(log: WatermarkLog, source: str, watermark: Watermark, reading: Reading) -> None:
+    from vgd_kernel.features.tables.nodes._api.columns import schema_of  # imports pandas
+
+    log.add(RunWatermarks(proposed={source: replace(watermark, schema=schema_of(reading.frame))}))
+
+
+def _table(node: ReadApi, records: list[Record], schema: str = "") -> Reading:
+    from vgd_kernel.features.tables.nodes._api.columns import with_known_columns
     from vgd_kernel.features.tables.nodes._api.table import table_of  # imports pandas
 
-    return table_of(records, {each.column: each.type for each in node.types if each.column})
+    types = {each.column: each.type for each in node.types if each.column}
+    reading = table_of(records, types)
+    reading.frame = with_known_columns(reading.frame, schema, types)
+    return reading

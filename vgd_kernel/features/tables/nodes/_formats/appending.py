@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import csv
+import io
 import json
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -39,18 +41,34 @@ _SAMPLE_ROWS = 1000
 
 
 def append(
-    frame: pd.DataFrame, old: Path, path: Path, options: Options, *, escape_formulas: bool = True
+    frame: pd.DataFrame,
+    old: Path,
+    path: Path,
+    options: Options,
+    *,
+    escape_formulas: bool = True,
+    adds_columns: bool = False,
 ) -> list[str]:
     """Write the old file with further rows to `path`; return warnings.
+
+    With ``adds_columns``, a column that the file or the table lacks is empty in its rows.
 
     Raises:
         ValueError: The rows do not fit the file.
     """
     if options.format in ("parquet", "feather"):
-        return _append_arrow(frame, read_table(str(old), options).frame, path, options.format)
+        before = read_table(str(old), options).frame
+        if adds_columns:
+            frame, before = (
+                _with_columns(frame, before.columns),
+                _with_columns(before, frame.columns),
+            )
+        return _append_arrow(frame, before, path, options.format)
     with get_handle(old, "rb", compression="infer", is_text=False) as file:
         data = file.handle.read()
     if options.format == "csv":
+        if adds_columns:
+            frame, data = _with_same_header(frame, data, options, escape_formulas=escape_formulas)
         return _append_csv(frame, data, path, options, escape_formulas=escape_formulas)
     text = data.decode("utf-8-sig").rstrip()
     if options.format == "jsonl" and not text.startswith("["):
@@ -64,6 +82,42 @@ def append(
         raise ValueError("it does not contain a list of rows. Choose another file")
     write_text(text, path)
     return []
+
+
+def _with_columns(frame: pd.DataFrame, names: Iterable[str]) -> pd.DataFrame:
+    """Return a table with an empty column for each name that it lacks."""
+    missing = [name for name in names if name not in frame]
+    if not missing:
+        return frame
+    wider = frame.reindex(columns=[*frame.columns, *missing])
+    wider[missing] = None  # NaN would make them numbers
+    return wider
+
+
+def _with_same_header(
+    frame: pd.DataFrame, data: bytes, options: Options, *, escape_formulas: bool
+) -> tuple[pd.DataFrame, bytes]:
+    """Return a table and a CSV file with the columns of both. The file's cells keep their text."""
+    reading = read_table(
+        data, replace(options, most_rows=_SAMPLE_ROWS, header_row=1, header_rows=1)
+    )
+    if added := [name for name in frame.columns if name not in reading.rules]:
+        encoding, separator = reading.guesses["encoding"], reading.guesses["separator"]
+        text, output = data.decode(encoding), io.StringIO()
+        cells = pd.read_csv(
+            io.StringIO(text), sep=separator, header=None, dtype=str, na_filter=False
+        )
+        header, *rows = cells.to_numpy().tolist()
+        names = for_csv(frame[added].head(0), ".", escape_formulas=escape_formulas).columns
+        writer = csv.writer(output, delimiter=separator, lineterminator=_line_end(text))
+        writer.writerow([*header, *names])
+        writer.writerows(row + [""] * len(added) for row in rows)
+        data = output.getvalue().encode(encoding)
+    return _with_columns(frame, reading.rules), data
+
+
+def _line_end(text: str) -> str:
+    return "\r\n" if text.partition("\n")[0].endswith("\r") else "\n"
 
 
 def in_order_of(frame: pd.DataFrame, names: Sequence[str]) -> pd.DataFrame:
@@ -206,7 +260,7 @@ def _append_csv(
     if not (decimal := options.decimal or guesses.get("decimal")):  # the first rows do not tell
         has_commas = guesses["separator"] == ";" and (is_in_doubt or _COMMA_NUMBER.search(text))
         decimal = "," if has_commas else "."
-    end = "\r\n" if text.partition("\n")[0].endswith("\r") else "\n"
+    end = _line_end(text)
     if not text.endswith(("\n", "\r")):
         text += end
     text += for_csv(frame, decimal, escape_formulas=escape_formulas).to_csv(

@@ -83,6 +83,7 @@ class Style:
     partition_by: tuple[str, ...] = ()
     keeps_partitions: bool = False
     escapes_formulas: bool = True
+    adds_columns: bool = False  # when appending the records of an API, whose fields come and go
 
     def of(self, name: str) -> Style:
         """Return the settings with defaults filled in for a file name.
@@ -323,7 +324,14 @@ def _store(
     elif exists and style.appends:
         decimal = style.decimal.strip(".")  # the point is the default, so the file may differ
         known = Options(style.format, configured.encoding, configured.separator, decimal=decimal)
-        return append(frame, old, path, known, escape_formulas=style.escapes_formulas)
+        return append(
+            frame,
+            old,
+            path,
+            known,
+            escape_formulas=style.escapes_formulas,
+            adds_columns=style.adds_columns,
+        )
     elif style.format == "csv":
         cells = for_csv(frame, style.decimal, escape_formulas=style.escapes_formulas)
         cells.to_csv(path, **style.arguments())
