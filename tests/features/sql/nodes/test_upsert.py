@@ -93,7 +93,7 @@ def test_a_column_is_added_with_the_type_of_its_first_values(desk):
 def test_lists_that_were_empty_at_first_take_any_items(desk):
     rows = {"id": 1, "a": []}, {"id": 1, "b": []}, {"id": 1, "a": [{"name": "bug"}], "b": ["new"]}
     assert upsert(desk, *rows) == [""] * 3
-    [(_, a, b)] = stored(desk)
+    a, b = desk.rows("SELECT a, b FROM @")[0].values()
     assert ("bug" in str(a), "new" in str(b)) == (True, True)
 
 

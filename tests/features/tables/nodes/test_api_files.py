@@ -46,12 +46,13 @@ def test_days_without_rows_or_values_keep_the_columns_and_types(load):
     load("2.parquet")
     load("3.parquet", order(2, goal=None))
     load("4.parquet")
-    for day in (2, 3, 4):
+    load("5.parquet", order(3, goal={"tags": []}))
+    for day in (2, 3, 4, 5):
         assert parquet.read_schema(f"{day}.parquet") == parquet.read_schema("1.parquet")
-    load("5.parquet", order(3, note="late"))
+    load("6.parquet", order(4, note="late"))
     with duckdb.connect() as database:
         query = """SELECT id, "goal.n" FROM '*.parquet' ORDER BY id"""
-        assert database.sql(query).fetchall() == [(1, 1), (2, None), (3, None)]
+        assert database.sql(query).fetchall() == [(1, 1), (2, None), (3, None), (4, None)]
         query = "SELECT max(note) FROM read_parquet('*.parquet', union_by_name=true)"
         assert database.sql(query).fetchall() == [("late",)]
 
@@ -69,6 +70,13 @@ def test_appended_increments_may_bring_new_columns(load, path, read):
     assert list(table["goal.n"].fillna(0)) == [0, 7, 0]
     assert list(table["closed"].notna()) == [False, True, False]
     assert table["body"][0] == text
+
+
+def test_appended_lists_may_bring_new_fields(load):
+    for id, tags in enumerate([[], [{"a": "x"}], [], [{"b": 1, "a": None}]]):
+        load("a.parquet", order(id, tags=tags), append=True)
+    stored = parquet.read_table("a.parquet")["tags"].to_pylist()
+    assert stored == [[], [{"a": "x", "b": None}], [], [{"a": None, "b": 1}]]
 
 
 def test_the_check_reports_only_files_in_which_increments_would_collide():

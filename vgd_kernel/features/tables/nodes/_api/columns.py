@@ -26,7 +26,10 @@ def with_known_columns(frame: pd.DataFrame, schema: str, declared: Collection[st
     columns = dict(nulls.items())
     for name in frame.columns:
         is_known = name in known or any(each.startswith(f"{name}.") for each in known)
-        if frame[name].count() or name in declared or not is_known:
+        if name in known and pa.types.is_list(known[name]) and _has_only_empty_lists(frame[name]):
+            cells = pa.array(frame[name], known[name], from_pandas=True)
+            columns[name] = from_arrow(pa.table({name: cells}))[name]
+        elif frame[name].count() or name in declared or not is_known:
             columns[name] = frame[name]
     result = pd.DataFrame(columns)
     result.attrs = frame.attrs
@@ -38,6 +41,11 @@ def schema_of(frame: pd.DataFrame) -> str:
     """Return a table's columns and types in the form that a watermark stores."""
     schema = pa.schema([(name, _type_of(frame[[name]])) for name in frame.columns])
     return b64encode(schema.serialize().to_pybytes()).decode()
+
+
+def _has_only_empty_lists(column: pd.Series[Any]) -> bool:
+    cells = column.dropna()
+    return len(cells) > 0 and all(cell == [] for cell in cells)
 
 
 def _type_of(column: pd.DataFrame) -> Any:

@@ -59,10 +59,9 @@ def append(
     if options.format in ("parquet", "feather"):
         before = read_table(str(old), options).frame
         if adds_columns:
-            frame, before = (
-                _with_columns(frame, before.columns),
-                _with_columns(before, frame.columns),
-            )
+            frame = _with_columns(frame, before.columns)
+            before = _with_columns(before, frame.columns)
+            _widen_lists(before, frame)
         return _append_arrow(frame, before, path, options.format)
     with get_handle(old, "rb", compression="infer", is_text=False) as file:
         data = file.handle.read()
@@ -88,10 +87,27 @@ def _with_columns(frame: pd.DataFrame, names: Iterable[str]) -> pd.DataFrame:
     """Return a table with an empty column for each name that it lacks."""
     missing = [name for name in names if name not in frame]
     if not missing:
-        return frame
+        return frame.copy(deep=False)
     wider = frame.reindex(columns=[*frame.columns, *missing])
     wider[missing] = None  # NaN would make them numbers
     return wider
+
+
+def _widen_lists(*frames: pd.DataFrame) -> None:
+    """Give the lists of a column the item fields of all tables, in place."""
+    tables = [to_arrow(frame) for frame in frames]
+    for name in frames[0].columns:
+        fields = [table.field(name) for table in tables]
+        if not all(pa.types.is_list(field.type) for field in fields):
+            continue
+        with suppress(pa.ArrowException):  # the append reports the conflict
+            schema = pa.unify_schemas(
+                [pa.schema([field]) for field in fields], promote_options="permissive"
+            )
+            for frame, table in zip(frames, tables, strict=True):
+                if table[name].type != schema.types[0]:
+                    cells = pa.table({name: table[name].to_pylist()}, schema)
+                    frame[name] = from_arrow(cells)[name].array
 
 
 def _with_same_header(
