@@ -509,6 +509,17 @@ class _SharedMethods:
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Responds to a request from an **http in** node."""
+    def influxdb_batch(
+        self, /, *, influxdb: NodeRef | str | bool | Mapping[str, Any] = "", unit: str = "ms",
+        precision: str = "", policy: str = "", database: str = "database", flux_policy: str = "",
+        org: str = "organisation", bucket: str = "bucket", description: str | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
+    ) -> NodeRef:
+        """Writes points of several measurements to InfluxDB or VictoriaMetrics."""
     def influxdb_in(
         self, /, query: str = "", *, influxdb: NodeRef | str | bool | Mapping[str, Any] = "",
         precision: str = "", policy: str = "", is_raw: bool = False, org: str = "organisation",
@@ -523,6 +534,7 @@ class _SharedMethods:
         self, /, measurement: str = "", *, influxdb: NodeRef | str | bool | Mapping[str, Any] = "",
         unit: str = "ms", precision: str = "", policy: str = "", database: str = "database",
         flux_policy: str = "", org: str = "organisation", bucket: str = "bucket",
+        time_column: str = "", tag_columns: Sequence[str] | None = None,
         description: str | None = None, disabled: bool | None = None,
         wait_for_inputs: bool | None = None, retries: int | None = None,
         retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,

@@ -22,6 +22,7 @@ import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
+from decimal import Decimal
 from functools import lru_cache
 from typing import Any, Literal
 from urllib.parse import urlencode
@@ -283,11 +284,24 @@ def line(measurement: str, tags: Mapping[str, Any], fields: Mapping[str, Any], t
             "The point has no field with a value. At least one must be a number, string or "
             "boolean. Filter out such messages."
         )
+    return f"{series_key(measurement, tags)} {field_set} {time_ns}"
+
+
+def series_key(measurement: str, tags: Mapping[str, Any]) -> str:
+    """Return the start of a line. InfluxDB keeps one point for each such key and time."""
     pairs = sorted((str(key), to_text(tag)) for key, tag in tags.items() if not _is_empty(tag))
     tag_set = "".join(f",{_key(key)}={_key(tag)}" for key, tag in pairs)
-    return (
-        f"{_guard_backslash(measurement.translate(_IN_MEASUREMENT))}{tag_set} {field_set} {time_ns}"
-    )
+    return _guard_backslash(measurement.translate(_IN_MEASUREMENT)) + tag_set
+
+
+class PlainText(str):
+    """A field value that is written as a string, even if it looks like ``"20i"``."""
+
+
+def is_integer(value: Any) -> bool:
+    """Return whether a field value is a string that stands for an integer."""
+    is_text = isinstance(value, str) and not isinstance(value, PlainText)
+    return is_text and _INTEGER.fullmatch(value) is not None
 
 
 def _is_empty(value: Any) -> bool:
@@ -314,7 +328,9 @@ def _value(key: str, value: Any) -> str:
     if isinstance(value, bool):
         return "true" if value else "false"
     if isinstance(value, str):
-        return value if _INTEGER.fullmatch(value) else f'"{value.translate(_IN_TEXT)}"'
+        return value if is_integer(value) else f'"{value.translate(_IN_TEXT)}"'
+    if isinstance(value, Decimal):
+        value = float(value)
     if isinstance(value, (int, float)):
         return repr(float(value)) if abs(value) < 1e308 and not math.isnan(value) else ""
     raise MessageError(

@@ -9,11 +9,13 @@ import contextlib
 import time
 from types import SimpleNamespace
 
+import pandas as pd
 import pytest
 from ports import closed_port
 from series_servers import influxdb, influxql, metricsql, victoria
 from waiting import wait_until
 
+from vgd_kernel.features.monitoring.influx import Influx
 from vgd_kernel.features.monitoring.series.recorder import Recorder
 from vgd_kernel.features.monitoring.settings import SeriesSettings
 from vgd_kernel.model import Node, NodeSpec, installed
@@ -103,6 +105,89 @@ async def test_failures_name_their_cause(plant, influx, database):
             failed = await flow.answer(node, **msg)
             assert cause in failed["error"]["message"]
             assert failed["influx_error"]["statusCode"] == 400
+
+
+HOURS = pd.date_range("2026-05-01", periods=4, freq="h", tz="UTC")
+READINGS = pd.DataFrame({"temp": [1.0, 2, 3, 4]})
+SENSORS = READINGS.assign(time=HOURS[[0, 0, 1, 1]], sensor=list("abab"))
+NAMED = READINGS.assign(timestamp=HOURS.astype(str))
+LOCAL_HOURS = [hour.to_pydatetime().astimezone().replace(tzinfo=None) for hour in HOURS]
+NANOSECONDS = pd.date_range("2026-05-01", periods=4, freq="ns", tz="UTC")
+
+
+@pytest.mark.parametrize(
+    ("table", "fields", "times"),
+    [
+        (READINGS.set_index(HOURS), {}, HOURS),
+        (READINGS.set_index(NANOSECONDS), {}, NANOSECONDS),
+        (READINGS.assign(at=LOCAL_HOURS, gap=pd.array([None] * 4, "Int64")), {}, HOURS),
+        (NAMED, {"time_column": "timestamp"}, HOURS),
+        (NAMED.to_dict("records"), {"time_column": "timestamp"}, HOURS),
+        (READINGS.assign(time=HOURS)[:2].to_dict("records"), {}, HOURS[:2]),
+    ],
+)
+async def test_each_row_is_stored_at_its_time(plant, influx, database, table, fields, times):
+    async with plant(server(influx, database), WRITE | fields, WRITTEN) as flow:
+        await flow.answer("write", payload=table)
+        assert flow.caught == []
+    rows = influxql(influx, "SELECT * FROM m", database)
+    assert [(temp, pd.Timestamp(at)) for at, temp in rows] == list(enumerate(times, 1))
+
+
+@pytest.mark.parametrize("table", [SENSORS, SENSORS.set_index(["sensor", "time"])])
+async def test_tag_columns_keep_rows_of_one_time_apart(plant, influx, database, table):
+    write = WRITE | {"tag_columns": ["sensor"]}
+    async with plant(server(influx, database), write, WRITTEN) as flow:
+        await flow.answer("write", payload=table)
+    rows = influxql(influx, "SELECT temp FROM m GROUP BY sensor", database)
+    assert [temp for _, temp in rows] == [1, 3, 2, 4]
+
+
+@pytest.mark.parametrize(
+    ("table", "fields", "cause"),
+    [
+        (SENSORS, {}, "Rows 1 and 2 would overwrite each other"),
+        (NAMED, {}, "Choose the Time column"),
+        (SENSORS, {"tag_columns": ["site"]}, 'no column "site"'),
+        (READINGS.assign(time=[*HOURS[:3], None]), {}, "Row 4 has no time"),
+    ],
+)
+async def test_a_table_is_refused_as_a_whole(plant, influx, database, table, fields, cause):
+    async with plant(server(influx, database), WRITE | fields, WRITTEN) as flow:
+        assert cause in (await flow.answer("write", payload=table))["error"]["message"]
+    assert influxql(influx, "SELECT * FROM m", database) == []
+
+
+async def test_a_float_field_from_node_red_accepts_integers(plant, influx, database):
+    async with plant(server(influx, database), WRITE, WRITTEN) as flow:
+        await flow.answer("write", payload={"a": 5, "b": "5i", "c": 5, "time": 1})
+        done = await flow.answer("write", payload={"a": "6i", "b": "6i", "c": "6i", "time": 2})
+        assert (flow.caught, done.get("influx_error")) == ([], None)
+    assert [row[1:] for row in influxql(influx, "SELECT * FROM m", database)] == [[5] * 3, [6] * 3]
+
+
+async def test_a_batch_writes_several_measurements(plant, influx, database):
+    batch = {"id": "write", "type": "influxdb batch", "influxdb": "db", "precision": "s"}
+    points = [
+        {"measurement": "air", "fields": {"t": 21.5}, "tags": {"room": "a"}, "timestamp": 1},
+        {"measurement": "door", "fields": {"code": "6i", "open": True}},
+    ]
+    async with plant(server(influx, database), batch, WRITTEN) as flow:
+        await flow.answer("write", payload=points)
+        failed = await flow.answer("write", payload=[{"t": 1}])
+        assert "each with a measurement" in failed["error"]["message"]
+    assert influxql(influx, "SELECT * FROM air", database) == [["1970-01-01T00:00:01Z", "a", 21.5]]
+    assert influxql(influx, "SELECT * FROM door", database)[0][1:] == ["6i", True]
+
+
+async def test_version_2_leaves_out_nested_values(plant, influx, database, monkeypatch):
+    # Both versions take the same lines, at different addresses.
+    monkeypatch.setattr(Influx, "write", staticmethod(Influx(influx, "1.x", database).write))
+    config = {"id": "db", "type": "influxdb", "url": influx, "influxdbVersion": "2.0"}
+    async with plant(config, WRITE, WRITTEN) as flow:
+        await flow.answer("write", payload={"t": 21.5, "update": {"state": "idle"}, "ids": [1]})
+        assert flow.caught == []
+    assert influxql(influx, "SELECT * FROM m", database)[0][1:] == [21.5]
 
 
 async def test_an_outbox_bridges_an_outage_and_points_keep_their_times(plant, influx, tmp_path):

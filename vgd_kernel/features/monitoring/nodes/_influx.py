@@ -1,10 +1,9 @@
-"""Shared code of the InfluxDB nodes: sends requests, and converts payloads to data points."""
+"""Shared code of the InfluxDB nodes: sends requests, and converts times."""
 
 from __future__ import annotations
 
 import datetime
 import math
-from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from decimal import Decimal
 from functools import cached_property
@@ -104,27 +103,6 @@ class Connection:
         return FlowError(text)
 
 
-def points_of(payload: Any) -> Iterator[tuple[Mapping[str, Any], Mapping[str, Any]]]:
-    """Yield the fields and the tags of each point of a payload.
-
-    Raises:
-        MessageError: A list in it is not ``[fields, tags]``.
-    """
-    if hasattr(payload, "to_dict") and hasattr(payload, "columns"):  # a DataFrame
-        yield from ((row, {}) for row in payload.to_dict("records"))
-    elif isinstance(payload, list):
-        for point in payload if payload and isinstance(payload[0], list) else [payload]:
-            is_pair = isinstance(point, list) and len(point) in (1, 2)
-            if not is_pair or not all(isinstance(part, Mapping) for part in point):
-                raise MessageError(
-                    f"Invalid point {point!r:.80}. Send [fields, tags] as two objects, or a list "
-                    "of such pairs for several points."
-                )
-            yield point[0], point[1] if len(point) == 2 else {}
-    else:
-        yield payload if isinstance(payload, Mapping) else {"value": payload}, {}
-
-
 def nanoseconds(time: Any, unit: str) -> int:
     """Convert a datetime, an ISO string or a number in some unit to nanoseconds since 1970.
 
@@ -135,9 +113,14 @@ def nanoseconds(time: Any, unit: str) -> int:
         if isinstance(time, str):
             is_count = time.lstrip("-").isdecimal()
             time = int(time) if is_count else datetime.datetime.fromisoformat(time)
+        if type(time) is datetime.date:
+            time = datetime.datetime.combine(time, datetime.time())
         if isinstance(time, datetime.datetime):
+            rest_ns = 0
+            if hasattr(time, "to_pydatetime"):  # a Timestamp of pandas
+                time, rest_ns = time.to_pydatetime(warn=False), getattr(time, "nanosecond", 0)
             since = (time if time.tzinfo else time.astimezone()) - _EPOCH
-            return int(since // datetime.timedelta(microseconds=1)) * 1000
+            return int(since // datetime.timedelta(microseconds=1)) * 1000 + rest_ns
         if not isinstance(time, bool) and math.isfinite(time):
             return int(Decimal(str(time)) * UNITS_NS[unit])
     except (ValueError, TypeError, KeyError, OverflowError):

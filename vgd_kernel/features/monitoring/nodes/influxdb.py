@@ -30,7 +30,7 @@ class Influxdb(NodeWithCredentials):
 
     Version 1 takes a username and a password, versions 2 and 3 a token, VictoriaMetrics either.
 
-    The three nodes have the fields of the package node-red-contrib-influxdb, so its flows run
+    These nodes have the fields of the package node-red-contrib-influxdb, so its flows run
     without it. Where that package is installed, its nodes run instead; they support versions 1 and
     2.
     """
