@@ -14,7 +14,8 @@ import resource
 import signal
 import sqlite3
 import struct
-from itertools import count
+from collections import Counter
+from itertools import count, product
 
 import psutil
 import pytest
@@ -22,7 +23,8 @@ from faults.cables import Cables
 from patience import PATIENCE_S
 from ports import free_port
 from processes import Processes
-from scripted_nodes import function, guest, write_scripted
+from releases import PREVIOUS, unpack
+from scripted_nodes import core, function, guest, write_scripted
 from servers import settings_of, start_platform
 from waiting import until
 
@@ -356,6 +358,55 @@ class CleanPlant(Plant):
         await super().check()
 
 
+FORK_NODES = ("fork", "left", "right", "merge")
+
+
+class ForkPlant(Plant):
+    """Each message takes two branches, which merge before a node that writes exactly once.
+
+    There is a fork for each placement, which has the sites of `FORK_NODES`. Both copies have the
+    same values, except for the time, which also differs in a redelivery.
+    """
+
+    def __init__(self, folder, placements):
+        super().__init__(folder)
+        self.placements = placements
+
+    def entries(self):
+        by_id = {entry["id"]: entry for entry in super().entries()}
+        places = {"edge": by_id["even"]["vgd"], "central": by_id["once"]["vgd"]}
+        code = "import time\nreturn {'payload': {'n': msg['payload'], 'total': int(time.time())}}"
+        for number, sites in enumerate(self.placements):
+            fork, left, right, merge, table = (f"{id}{number}" for id in (*FORK_NODES, "copies"))
+            nodes = [
+                core(fork, "change", left, right, rules=[]),
+                core(left, "change", merge, rules=[]),
+                core(right, "delay", merge, pauseType="delay", timeout="0.5"),
+                core(merge, "python", table, code=code),
+                by_id["once"] | {"id": table, "file": f"{self.folder}/{table}.db"},
+            ]
+            for node, site in zip(nodes, (*sites, "central"), strict=True):
+                name = self.names.get(node["id"], "")
+                by_id[node["id"]] = node | {"z": "t", "name": name, "vgd": places[site]}
+            for source in ("even", "odd"):
+                by_id[source]["wires"][0].append(fork)
+        return list(by_id.values())
+
+    def miscounted(self):
+        """Return how often each message was written, by placement, where that is not twice."""
+        wrong = {}
+        for number, sites in enumerate(self.placements):
+            counts = Counter(n for n, _ in self.rows(f"copies{number}"))
+            wrong |= {(sites, n): counts[n] for n in self.sent if counts[n] != 2}
+        return wrong
+
+    async def check(self):
+        await super().check()
+        with contextlib.suppress(AssertionError):
+            await until(lambda: min(self.miscounted().values(), default=2) >= 2, every_s=0.3)
+        assert self.miscounted() == {}
+
+
 class IslandPlant(Plant):
     """The meter is a function in Node-RED's runtime, behind community nodes that need a secret."""
 
@@ -401,6 +452,45 @@ async def test_no_message_is_lost_whatever_the_fault(tmp_path):
         await plant.play(1, ("deploy", "kill", "cut"))
         await plant.play(2, ("full_disk", "restart", "deploy"))
         await plant.play(5, ("kill", "long_call"))
+        await plant.check()
+
+
+@pytest.mark.needs("mosquitto")
+@pytest.mark.timeout(900)
+async def test_each_copy_is_written_once_wherever_its_branch_runs(tmp_path):
+    placements = [("edge",) * on_edge + ("central",) * (4 - on_edge) for on_edge in range(5)]
+    plant = ForkPlant(tmp_path, placements)
+    async with plant.running():
+        await plant.play(1, ("kill_central", "deploy", "kill"))
+        await plant.check()
+
+
+@pytest.mark.long
+@pytest.mark.timeout(900)
+async def test_copies_from_a_worker_of_the_previous_release_are_written(tmp_path, monkeypatch):
+    old_code = unpack(PREVIOUS, tmp_path / "release")
+
+    class OldEdgePlant(ForkPlant):
+        def start(self, site):
+            with monkeypatch.context() as patch:
+                if site == "edge":
+                    patch.setenv("PYTHONPATH", old_code)
+                super().start(site)
+
+    placements = [("edge", site, site, "central") for site in SITES]
+    plant = OldEdgePlant(tmp_path, placements)
+    async with plant.running():
+        await plant.publish(PER_FAULT)
+        await plant.check()
+
+
+@pytest.mark.long
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize(("seed", "sites"), list(enumerate(product(SITES, repeat=4))))
+async def test_each_copy_is_written_once_in_every_placement(tmp_path, seed, sites):
+    plant = ForkPlant(tmp_path, [sites])
+    async with plant.running():
+        await plant.play(seed, ("kill", "deploy", "cut", "kill", "restart"))
         await plant.check()
 
 

@@ -52,6 +52,9 @@ GIVEN_KEY = "__vgd_given__"
 SENDER = "_sender"
 """Key under which a node with ``knows_senders`` finds the id of the node that sent a message."""
 
+COPY_ID = "_copyId"
+"""The key that tells a message's copies apart; see `vgd_kernel.model.document.forks`."""
+
 RUN_IDS = "_stepRuns"
 """The key that identifies the run of each earlier workflow step, by node ID."""
 
@@ -73,6 +76,21 @@ def step_results(msgs: Iterable[Message]) -> Message:
             if isinstance(msg.get(key), dict):
                 combined[key] = combined.get(key, {}) | msg[key]
     return combined
+
+
+def copy_id(msg: Message) -> str:
+    """Return the ID of this copy of a message. A new ``_msgid`` makes it a new message."""
+    msgid = str(msg.get("_msgid"))
+    if COPY_ID in msg and str(msg[COPY_ID]).startswith(f"{msgid}/"):
+        return str(msg[COPY_ID])
+    return msgid
+
+
+def identity_of(msg: Message) -> Message:
+    """Return the properties that a new message inherits from the one that it replaces."""
+    if COPY_ID in msg:
+        return {"_msgid": msg.get("_msgid"), COPY_ID: msg[COPY_ID]}
+    return {"_msgid": msg.get("_msgid")}
 
 
 def as_given(msg: Message) -> Message:

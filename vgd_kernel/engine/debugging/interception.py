@@ -106,11 +106,11 @@ class Interception:
 
         def route() -> None:
             for event in events:
-                self._route(event, failed)
+                self._route(node, event, failed)
 
         self._hooks.trigger("onSend", events, route, failed)
 
-    def _route(self, event: SendEvent, failed: Failed) -> None:
+    def _route(self, sender: RunningNode, event: SendEvent, failed: Failed) -> None:
         def find() -> None:
             receiver = self._nodes.get(event.destination.id)
             if receiver is None:
@@ -120,7 +120,7 @@ class Interception:
                 event.msg = clone(event.msg)
 
             def put() -> None:
-                receiver.inbox_for(event.source.id).deliver(event.msg)
+                receiver.wire_end(sender.plan, event.source.port).deliver(event.msg)
                 self._hooks.trigger("postDeliver", event, _nothing, failed)
 
             self._hooks.trigger("preDeliver", event, put, failed)

@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any, Protocol
 
-from vgd_kernel.model.message import Message
+from vgd_kernel.model.message import COPY_ID, Message, copy_id
 from vgd_kernel.toolkit.runtime.buffering import derived_id
 
 Counts = dict[int, int]
@@ -30,7 +30,7 @@ class InputTracker(Protocol):
 
     has_stable_ids: bool
 
-    def input_id(self) -> Any: ...
+    def current_input(self) -> Message: ...
 
     def task_mark(self, node: str) -> str: ...
 
@@ -58,7 +58,7 @@ class PartIds:
     def begin(self, msg: Message) -> None:
         """Start the count for an input."""
         if self._counters or self._older:
-            msgid = str(msg.get("_msgid"))
+            msgid = copy_id(msg)
             for key in (msgid, f"{msgid}/{id(msg)}"):
                 self._counters.pop(key, None)
                 self._older.pop(key, None)
@@ -106,16 +106,21 @@ class PartIds:
         return result
 
     def _numbered(self, msg: Message, port: int, own: dict[str, Counts] | None = None) -> Message:
-        id = msg.get("_msgid") or (None if own is not None else self._custody.input_id())
-        if not isinstance(id, str):
+        origin = msg if msg.get("_msgid") or own is not None else self._custody.current_input()
+        id = key = origin.get("_msgid")
+        if not id or not isinstance(key, str):
             return msg
+        if COPY_ID in origin:  # each copy of the input has its own parts
+            key = copy_id(origin)
+            if origin is not msg:
+                msg = {**msg, COPY_ID: key}
         if own is None:
-            counts = self._counts(id)
+            counts = self._counts(key)
         else:
-            counts = own[id] if id in own else own.setdefault(id, self._counts(id))
+            counts = own[key] if key in own else own.setdefault(key, self._counts(key))
         port = port if port and self._is_per_port() else 0
         number = counts[port] = counts.get(port, -1) + 1
-        id = derived_id(id, self._node, port, number) if number else id
+        id = derived_id(key, self._node, port, number) if number else id
         # A node may send one object several times, so a new ID goes into a copy.
         return msg if msg.get("_msgid") is id else {**msg, "_msgid": id}
 

@@ -10,6 +10,7 @@ from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.scheduling.ports import Inbox, Port, Target
 from vgd_kernel.engine.scheduling.sampling import Samples
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
+from vgd_kernel.model.document.forks import on_branch
 from vgd_kernel.model.document.node_names import name_and_type
 from vgd_kernel.model.message import SENDER, Message
 
@@ -150,10 +151,18 @@ class RunningNode:
 
     def _inboxes(self, plan: NodePlan, port: int, nodes: Nodes) -> tuple[Inbox, ...]:
         """Return the inboxes that a port is wired to, with the dead ends last."""
-        inboxes = [nodes[id].inbox_for(self.id) for id in plan.wires[port]]
+        inboxes = [nodes[id].wire_end(plan, port) for id in plan.wires[port]]
         if plan.dead_ends and self.refuse is not None:
             inboxes += [DeadEnd(partial(self.refuse, id)) for id in plan.dead_ends[port]]
         return tuple(inboxes)
+
+    def wire_end(self, sender: NodePlan, port: int) -> Inbox:
+        """Return `inbox_for` an output, which also gives copies their IDs where a branch begins."""
+        inbox = self.inbox_for(sender.id)
+        if sender.forks is not None:
+            for name in reversed(sender.forks.branches(sender.id, port, self.id)):
+                inbox = BranchInbox(inbox, name)
+        return inbox
 
     def inbox_for(self, sender: str) -> Inbox:
         """Return the end of a wire from a node to this one."""
@@ -221,6 +230,31 @@ class SenderInbox(Inbox):
     def target(self) -> Target:
         """The function that passes one message to the node synchronously."""
         return lambda msg: self._inbox.target({**msg, SENDER: self._sender})
+
+
+class BranchInbox(Inbox):
+    """The end of a wire on which a branch begins; see `vgd_kernel.model.document.forks`."""
+
+    __slots__ = ("_branch", "_inbox")
+
+    def __init__(self, inbox: Inbox, branch: str) -> None:
+        self._inbox = inbox
+        self._branch = branch
+
+    @property
+    def cell(self) -> CellType:  # type: ignore[override]  # it is only read
+        """A new, unshared cell, so that no port can bypass `deliver`."""
+        return CellType()
+
+    @property
+    def deliver(self) -> Callable[[Any], None]:
+        """The function that queues one message for the node."""
+        return lambda msg: self._inbox.deliver(on_branch(msg, self._branch))
+
+    @property
+    def target(self) -> Target:
+        """The function that passes one message to the node synchronously."""
+        return lambda msg: self._inbox.target(on_branch(msg, self._branch))
 
 
 class DeadEnd(Inbox):

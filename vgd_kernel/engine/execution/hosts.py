@@ -313,9 +313,12 @@ class Hosts:
         ports = {}
         for node in hosted:
             ports[node.id] = [Interest.COPIES if node.taps else Interest(bool(node.on_given))]
-            for port, wires in zip(node.ports, node.plan.wires, strict=False):
+            forks = node.plan.forks
+            for number, (port, wires) in enumerate(zip(node.ports, node.plan.wires, strict=False)):
+                # Copies get their IDs on Python's wires.
+                is_fork = forks and any(forks.branches(node.id, number, id) for id in wires)
                 ports[node.id].append(
-                    Interest.STEPS if is_stepping else self._interest(port, wires)
+                    Interest.STEPS if is_stepping or is_fork else self._interest(port, wires)
                 )
         heard = [id for id in ports if reports.completed or id in reports.routing.completes]
         for id, node in components.nodes.items():

@@ -265,9 +265,11 @@ def _apply_plan(components: RunComponents, change: Change, scheduler: Scheduler)
 
 
 def _is_rewired(id: str, before: Plan, plan: Plan) -> bool:
-    """Return whether the outputs of a node lead elsewhere than before."""
+    """Return whether the outputs of a node lead elsewhere than before, or begin other branches."""
     old, new = before.nodes.get(id), plan.nodes.get(id)
-    return old is None or new is None or old.wires != new.wires or old.dead_ends != new.dead_ends
+    if old is None or new is None:
+        return True
+    return old.wires != new.wires or old.dead_ends != new.dead_ends or old.forks != new.forks
 
 
 @dataclass(frozen=True, slots=True)

@@ -26,6 +26,7 @@ from vgd_kernel.model.checks.step_settings import step_problems
 from vgd_kernel.model.checks.validation import missing_target, unknown_type
 from vgd_kernel.model.document.expand import STATUS_TYPE, SUBFLOW_PREFIX, Expanded, expand
 from vgd_kernel.model.document.first_steps import first_steps
+from vgd_kernel.model.document.forks import Forks, find_forks, needs_copy_ids
 from vgd_kernel.model.document.graphs import cut_graphs
 from vgd_kernel.model.document.queue_limits import check_limits
 from vgd_kernel.model.document.step_settings import NO_SETTINGS, StepSettings, step_settings
@@ -50,6 +51,7 @@ class NodePlan:
             if there are none.
         settings: Whether it was told to wait for its inputs, and to retry.
         may_wait: The engine may hold its messages until all its branches have sent.
+        forks: The forks of the flow at which copies get IDs, if there are any.
     """
 
     entry: Entry
@@ -58,6 +60,7 @@ class NodePlan:
     dead_ends: tuple[tuple[str, ...], ...] = ()
     settings: StepSettings = NO_SETTINGS
     may_wait: bool = False
+    forks: Forks | None = None
 
     @property
     def id(self) -> str:
@@ -105,6 +108,7 @@ class Plan:
         findings: The problems in the configs of individual nodes, by node ID.
         document: The source document.
         has_guests: The plan includes community nodes.
+        needs_copy_ids: A node writes each message once, here or in another partition.
     """
 
     nodes: dict[str, NodePlan]
@@ -114,6 +118,7 @@ class Plan:
     findings: Mapping[str, tuple[Problem, ...]]
     document: FlowDocument
     has_guests: bool
+    needs_copy_ids: bool = False
 
     @cached_property
     def senders(self) -> Mapping[str, list[str]]:
@@ -209,7 +214,15 @@ def compile_flow(
     classes = {type(config) for _, config in configured.values()}
     has_guests = any(Guest in cls.__mro__ for cls in classes)
     ordered = _in_start_order(nodes)
-    return Plan(ordered, flow, environment, all_problems, findings, document, has_guests)
+    plan = Plan(ordered, flow, environment, all_problems, findings, document, has_guests)
+    return _with_forks(plan) if needs_copy_ids(flow.nodes.values()) else plan
+
+
+def _with_forks(plan: Plan) -> Plan:
+    buttons = [id for id, node in plan.nodes.items() if node.config and node.config.spec.button]
+    forks = find_forks(plan.flow.nodes, starts=[*plan.first_steps, *buttons])
+    nodes = {id: replace(node, forks=forks) for id, node in plan.nodes.items()}
+    return replace(plan, nodes=nodes, needs_copy_ids=True)
 
 
 def _is_reusable(
@@ -251,9 +264,11 @@ def patch_plan(
 
     Returns:
         None if tabs, groups, subflows, links, config nodes or the set of running nodes changed, or
-        if the flow has drawn graphs.
+        if the flow has drawn graphs or needs IDs for copies.
     """
     entries = {id: document.entry(id) for id in edited}
+    if previous.needs_copy_ids or needs_copy_ids(entries.values()):
+        return None
     if previous.flow.graphs or not all(
         _is_single(previous, entry, registry) for entry in entries.values()
     ):

@@ -327,9 +327,9 @@ class Custody:
         self._in_flight[key] = node, clone(msg), self._activity.promise()
         return partial(self.drop, key)
 
-    def input_id(self) -> Any:
-        """Return the id of the message that is being handled, if there is one."""
-        return (self._reports.handled() or {}).get("_msgid")
+    def current_input(self) -> Message:
+        """Return the message that is being handled, or an empty one."""
+        return self._reports.handled() or {}
 
     def task_mark(self, node: str) -> str:
         """Return a suffix that identifies an asynchronous handler's current input, if any."""

@@ -24,7 +24,8 @@ from vgd_kernel.features.deployments.partition_map import (
 )
 from vgd_kernel.model.catalog.type_names import FLOW_WIDE
 from vgd_kernel.model.checks.step_settings import refused_setting
-from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.document.expand import SUBFLOW_PREFIX, expand
+from vgd_kernel.model.document.forks import find_forks, needs_copy_ids
 from vgd_kernel.model.document.partial_runs import nodes_of
 from vgd_kernel.model.document.step_settings import stored_step_settings
 from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES, is_node, reachable
@@ -105,6 +106,7 @@ def cut(entries: Iterable[Entry], outermost: Placement) -> Cut:
         (placement,) = placements.values()
         return Cut((Partition(MAIN, _resolved(placement, {}, MAIN), listed),), ())
     wires = _Wires(document, homes)
+    forks = find_forks(expand(listed).nodes) if needs_copy_ids(listed) else None
     partitions = []
     for index, (name, placement) in enumerate(placements.items()):
         nodes = {e["id"]: wires.of(e, name) for e in listed if name in homes.of(e["id"])}
@@ -115,6 +117,8 @@ def cut(entries: Iterable[Entry], outermost: Placement) -> Cut:
              "wires": []}
             for crossing in wires.crossings if crossing.origin == name
         ]  # fmt: skip
+        if forks is not None:  # no partition sees both a fork and all that follows it
+            hidden.append(forks.entry())
         near = {
             id: _partition_of(id, document, homes)
             for id in (placement.near, placement.apart)

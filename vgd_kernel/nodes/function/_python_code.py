@@ -19,6 +19,7 @@ from typing import Any, Literal
 from vgd_kernel.model import UNDEFINED, Context, Message, Receive, Send
 from vgd_kernel.model.context import DEFAULT_STORE, Emitted, Scope
 from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.message import COPY_ID, identity_of
 from vgd_kernel.nodes.function._python_display import display_of
 from vgd_kernel.toolkit.llm.tool_functions import answering_calls
 from vgd_kernel.toolkit.python.code_analysis import python_paths
@@ -330,19 +331,21 @@ def mentions_files(source: str) -> bool:
     return bool(mentioned.paths) or not {"os", "subprocess", "glob"}.isdisjoint(mentioned.modules)
 
 
-def router(ctx: Context) -> Callable[[Any, Any], None]:
-    """Return a function that sends a result, given the incoming message's ID.
+def router(ctx: Context) -> Callable[[Message, Any], None]:
+    """Return a function that sends a result, given the incoming message.
 
-    A new message gets that ID, as in Node-RED.
+    A new message gets its ID, as in Node-RED.
     """
     send = ctx.send
 
-    def route(msgid: Any, result: Any) -> None:
+    def route(msg: Message, result: Any) -> None:
         if type(result) is dict:
-            result["_msgid"] = msgid
+            result["_msgid"] = msg.get("_msgid")
+            if COPY_ID in msg:
+                result[COPY_ID] = msg[COPY_ID]
             send(result)
         elif result is not None:
-            emit_result(ctx, _with_id(result, msgid))
+            emit_result(ctx, _with_id(result, identity_of(msg)))
 
     return route
 
@@ -354,13 +357,13 @@ def receiver(function: Function, ctx: Context) -> Receive:
     if inspect.iscoroutinefunction(function):
 
         async def receive_later(msg: Message) -> None:
-            msgid = msg.get("_msgid")
+            identity = identity_of(msg)
             try:
                 result = await function(msg)
             except (AttributeError, KeyError) as error:
                 raise_if_table_was_expected(error, msg)
                 raise
-            route(msgid, result)
+            route(identity, result)
 
         return receive_later
 
@@ -378,18 +381,18 @@ def receiver(function: Function, ctx: Context) -> Receive:
         if result is msg:
             send(msg)
         elif result is not None:
-            route(msg.get("_msgid"), result)
+            route(msg, result)
 
     return receive
 
 
-def _with_id(result: Any, msgid: Any) -> Any:
+def _with_id(result: Any, identity: Message) -> Any:
     """Give every message of a result in Node-RED's shape the id."""
     if isinstance(result, dict):
-        result["_msgid"] = msgid
+        result.update(identity)
         return result
     if is_message_list(result):
-        return [_with_id(item, msgid) for item in result]
+        return [_with_id(item, identity) for item in result]
     return result
 
 

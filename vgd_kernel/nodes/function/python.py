@@ -133,9 +133,7 @@ class Python(PythonCodeNode):
                 return start_confined(ctx, policy, self.code)
         if self.run_in != "loop":
             work, route = self._work(ctx, self.run_in), router(ctx)
-            return self._off_loop_handler(
-                ctx, self.run_in, work, lambda msg, result: route(msg.get("_msgid"), result)
-            )
+            return self._off_loop_handler(ctx, self.run_in, work, route)
         with field(ctx, "code"):
             function = load_in_folder(self.code, names(ctx), ctx, where=file_name_of(ctx))
         return receiver(function, ctx)

@@ -772,8 +772,7 @@ def test_exactly_once_writes_each_branch_that_merges_before_it(desk, monkeypatch
         for _ in range(1 + is_deployed):  # the second is a redelivery
             run.send("go", {"_msgid": "0123456789abcdef"})
             assert run.wait(30)
-        assert not [line for line in run.logs() if line.level == "error"]
-        assert sum("compares values too" in line.text for line in run.logs()) == is_deployed
+        assert not [line for line in run.logs() if line.level in ("warn", "error")]
     assert [row["id"] for row in desk.rows()] == [1, 2]
 
 

@@ -64,6 +64,7 @@ class Hop {
     this.package = tracker.package;
     this.msg = msg;
     this.id = msg._msgid;
+    this.copyId = msg._copyId;
     this.delivery = delivery;
     openCount++;
     if (delivery) delivery.open++;

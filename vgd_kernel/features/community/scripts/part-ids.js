@@ -31,7 +31,8 @@ class PartIds {
       (cause?.id === id && cause.counts) ||
       (this.#counts.get(id) ?? this.#older.get(id) ?? this.#reset(id));
     const number = (counts[port] = (counts[port] ?? -1) + 1);
-    const partId = number ? hash('sha256', [id, node, port, number].join()).slice(0, 16) : id;
+    const copyId = msg._copyId?.startsWith(`${id}/`) ? msg._copyId : id;
+    const partId = number ? hash('sha256', [copyId, node, port, number].join()).slice(0, 16) : id;
     if (partId !== msg._msgid) {
       if (earlier?.counts === counts) return { ...msg, _msgid: partId };
       msg._msgid = partId;

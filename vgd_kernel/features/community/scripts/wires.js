@@ -323,6 +323,8 @@ function interceptNodes({ prototype }, { log, util }) {
     if (!result || typeof result !== 'object') return result;
     cause ??= wired.causeOf(result);
     if (causeNumber()) result._msgid ||= cause.id;
+    if (cause?.copyId && !result._copyId?.startsWith(`${result._msgid}/`))
+      result._copyId = cause.copyId;
     if (!wired.partIds || typeof result._msgid !== 'string') return result;
     return wired.partIds.numbered(result, wired.id, (watching.matchesIds && port) || 0, cause);
   }

@@ -43,8 +43,9 @@ from vgd_kernel.features.deployments.wires.outlet_events import Loss
 from vgd_kernel.features.deployments.wires.receiver import Delivery, Receiver
 from vgd_kernel.features.deployments.wires.wire import Wire
 from vgd_kernel.model.context import Send
+from vgd_kernel.model.document.forks import on_branch
 from vgd_kernel.model.errors import FlowError, MessageError
-from vgd_kernel.model.message import SENDER, Message, clone
+from vgd_kernel.model.message import COPY_ID, SENDER, Message, clone
 from vgd_kernel.services.message_serialization import Incomplete
 from vgd_kernel.toolkit.distribution.wires import OnError, PoisonError, Wires
 from vgd_kernel.toolkit.net.mqtt import MqttConnector
@@ -379,7 +380,12 @@ class RunWires:
         for id in dropped:
             for msg in messages:
                 self._run.custody.refuse(id, msg)
-        if len(running) == 1 and not signed:
+        forks = next((plan.forks for plan in plans.values() if plan), None)
+        if forks and crossing.source in forks.inside:
+            # An older worker gives its copies no IDs, so their branch begins on this wire.
+            branch = f"{crossing.source}:{crossing.port}"
+            messages = [msg if COPY_ID in msg else on_branch(msg, branch) for msg in messages]
+        if len(running) == 1 and not signed and not forks:
             self._run.send_all(running[0], messages)
             return
         if not running and not dropped:
@@ -388,6 +394,8 @@ class RunWires:
         for msg in messages:
             copies = [msg, *(clone(msg) for _ in running[1:])]
             for target, copied in zip(running, copies, strict=False):
+                if forks and target in forks.receivers:
+                    copied = on_branch(copied, target)
                 if target in signed:
                     copied[SENDER] = crossing.source
                 self._run.send_all(target, (copied,))  # `send` would sample it again

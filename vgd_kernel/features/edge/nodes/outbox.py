@@ -17,12 +17,13 @@ from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import PlatformError, QueueFullError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import Browse, hint
+from vgd_kernel.model.message import COPY_ID, copy_id
 from vgd_kernel.nodes.storage._files import located
 from vgd_kernel.nodes.storage._threaded_file import ThreadedFile
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.toolkit.distribution.wires import WIRE_OUT, Wires
 from vgd_kernel.toolkit.js.values import truthy
-from vgd_kernel.toolkit.runtime.buffering import Release
+from vgd_kernel.toolkit.runtime.buffering import Release, derived_id
 from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.runtime.receipts import Receipt, Route, route_behind
 from vgd_kernel.toolkit.security.guard import Reach
@@ -454,6 +455,9 @@ class OutboxForwarder:
         delivery.attempts += 1
         msg = self._message(delivery)
         msgid = str(msg.get("_msgid") or "")
+        if COPY_ID in msg and self._at_once > 1 and copy_id(msg) != msgid:
+            # Copies may be in flight together, and a random ID would differ after a restart.
+            msgid = msg["_msgid"] = derived_id(copy_id(msg))
         if not msgid or self._in_flight.get(msgid, delivery) is not delivery:
             msgid = msg["_msgid"] = self._ctx.new_id()  # receipts are matched by it
         ends = [self._route.nodes[id] for id in self._route.ends]

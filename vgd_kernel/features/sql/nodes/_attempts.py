@@ -78,7 +78,7 @@ class Attempts:
                 self._record(table, _MARK)
         if not (ids and self._can_skip):
             return ids
-        for at, rows in enumerate(await self.digests(values)):
+        for at, rows in enumerate(await self._digests(values)):
             if (same := self._earlier.get(rows)) and not self._was_reset():
                 self._log.reach(write := same.pop(0))
                 ids[at] = write.after
@@ -92,7 +92,7 @@ class Attempts:
         creators = (x for x in setup.statements if created_kind(x, dialect) == "temp")
         return any("table" in words_of(each.text, dialect) for each in creators)
 
-    async def digests(self, values: Sequence[Arguments]) -> list[str]:
+    async def _digests(self, values: Sequence[Arguments]) -> list[str]:
         """Return a hash of what each message writes."""
         script = parse_script(self._sql, self.database.dialect)
         digests = (_digest(bind(script, each, self.database)) for each in values)

@@ -7,7 +7,6 @@ import contextlib
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from functools import cache, partial
-from itertools import repeat
 from typing import TYPE_CHECKING, Any, Literal
 
 from vgd_kernel.features.sql.incoming import is_table
@@ -26,14 +25,14 @@ from vgd_kernel.features.sql.nodes._startup import (
     register_writer,
     warn_of_settings,
 )
-from vgd_kernel.features.sql.nodes._write_ids import WriteIds
 from vgd_kernel.features.tables.empty_lists import UNKNOWN_COLUMNS
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError, VgdError
-from vgd_kernel.model.message import SENDER
+from vgd_kernel.model.message import SENDER, copy_id
 from vgd_kernel.toolkit.llm.models import EmbeddingChoice, chat_client
 from vgd_kernel.toolkit.python.code_analysis import quoted_paths
+from vgd_kernel.toolkit.runtime.buffering import derived_id
 from vgd_kernel.toolkit.runtime.circuits import Circuits
 from vgd_kernel.toolkit.runtime.folders import folder_of
 from vgd_kernel.toolkit.runtime.platform_context import platform
@@ -43,14 +42,6 @@ if TYPE_CHECKING:
     from vgd_kernel.features.sql.nodes.sql import Sql
 
 _LAST_PART = "Each part of the sequence replaces the table, so only the last remains. Join them."
-_COPY_SKIPPED = (
-    "Skipped a message whose ID was written before. It may be a copy from another branch that "
-    "merges before this node. To write every copy, wire each branch directly to this node."
-)
-_BY_VALUES = (
-    "Branches merge before this node, so Exactly once compares values too: a redelivered message "
-    "with other values, such as a new timestamp, is written again. Wire each branch directly here."
-)
 _LOCAL_TIME = (
     'Column "{name}" has no time zone, so "{type}" takes it as this machine\'s local time, and may '
     "shift it to UTC. To send its clock time, CAST it AS TEXT (in MariaDB, AS CHAR)."
@@ -68,10 +59,6 @@ class Handler:
         policy = policy_of(ctx, node.sandbox)
         self._attempts = Attempts(ctx, _database_of(node, ctx, policy), self._sql)
         database = self._database = self._attempts.database
-        ids = self._ids = WriteIds(ctx)
-        self._compares_values = node.exactly_once and ids.may_get_copies and ids.has_fork
-        if self._compares_values:
-            ctx.log(_BY_VALUES, level="warn")
         register_table(database, ctx)
 
         choice = ctx.shared(node.embeddings) if node.embeddings else EmbeddingChoice()
@@ -180,15 +167,12 @@ class Handler:
             for msg in msgs:
                 payload = await typed_payload(self._ctx, msg, sql, database, connection, self._warn)
                 values.append(Arguments(msg.get("params", payload), payload, bool(self._inputs)))
-            contents = await self._attempts.digests(values) if self._compares_values else repeat("")
-            ids = list(map(self._ids.next, msgs, contents)) if self._node.exactly_once else []
+            ids = [_write_id(self._ctx, msg) for msg in msgs] if self._node.exactly_once else []
             ids = await self._attempts.before(connection, values, ids)
         results = await run_script(connection, database, sql, values, ids)
         self._attempts.after(ids, results)
         for result in results:
             self._warn(*result.warnings)
-        if any(each.is_repeat for each in results) and self._ids.may_get_copies:
-            self._warn(_COPY_SKIPPED)
         if database.if_exists == "replace" and any(map(_is_later_part, msgs)):
             self._warn(_LAST_PART)
         if database.table and any(each.changed for each in results):
@@ -245,6 +229,13 @@ def _database_of(node: Sql, ctx: Context, policy: Policy) -> Database:
         if (deliveries := platform(ctx).deliveries) is not None:
             deliveries.use_stable_ids()
     return database
+
+
+def _write_id(ctx: Context, msg: Message) -> str:
+    """Return the ID that *Exactly once* records. Databases store it, so it must never change."""
+    id = copy_id(msg) if msg.get("_msgid") else ctx.new_id()
+    parts = ctx.id, msg.pop(SENDER, ""), id
+    return derived_id(*parts) + derived_id(*reversed(parts))
 
 
 def _json_writer(ctx: Context) -> str:

@@ -84,8 +84,8 @@ class Sql(NodeWithCredentials):
     **Exactly once**: a deployment may deliver a message again after a crash. With this option the
     node records each `_msgid` in the table `vgd_message_ids`, in the message's own transaction, for
     30 days. A duplicate is not written; it is sent on without rows and with `msg.sql.repeat`. This
-    works in SQLite, DuckDB and PostgreSQL. In a deployment, copies of a message on branches that
-    merge earlier are told apart by their values. A job's retry skips what an earlier attempt wrote.
+    works in SQLite, DuckDB and PostgreSQL. If a message takes several branches to this node, each
+    copy is written once. A job's retry skips what an earlier attempt wrote.
 
     **At startup** SQLite and DuckDB are checked, with a dry run of the setup. If that fails, a
     deployment is degraded until a message succeeds. A server is first contacted by a message.

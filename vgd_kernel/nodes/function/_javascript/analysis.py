@@ -13,6 +13,7 @@ from typing import Any
 
 from vgd_kernel.model import UNDEFINED, Context
 from vgd_kernel.model.context import Scope
+from vgd_kernel.model.message import COPY_ID
 from vgd_kernel.toolkit.runtime.platform_context import platform
 
 _TEXT = re.compile(r"""(['"`])([$\w.]{1,64})\1""")
@@ -254,7 +255,7 @@ def use_of_msg(source: str) -> MessageUse | None:
     if returned and _FUNCTIONS.search(source):
         return None
     if _NODE.search(source) or _OTHER_RETURN.search(source):
-        names.add("_msgid")  # new messages inherit the ID
+        names.update(("_msgid", COPY_ID))  # new messages inherit the IDs
     narrow = None if request is None else frozenset(request)
     return MessageUse(frozenset(names), frozenset(written), "delete" in source, narrow)
 

@@ -6,6 +6,7 @@ import re
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from vgd_kernel.model import UNDEFINED, Context, Message
+from vgd_kernel.model.message import COPY_ID
 from vgd_kernel.nodes.function._javascript.analysis import without_comments
 from vgd_kernel.nodes.function._javascript.bridge import Bridge, bridge_of
 from vgd_kernel.nodes.function._javascript.isolate import JavaScriptFunction
@@ -138,4 +139,6 @@ class SimpleFunction(JavaScriptFunction):
             for output in port if type(port) is list else (port,):
                 if output is not None:
                     output["_msgid"] = id
+                    if COPY_ID in msg:
+                        output[COPY_ID] = msg[COPY_ID]
         self._ctx.emit(result)

@@ -185,7 +185,7 @@ function reported(self, error, heard) {
   return { message, value: inspectable(reason), ...extras(self, reason) };
 }
 
-function results(self, token, msgid, msgs, copy, live = false) {
+function results(self, token, msgid, msgs, copy, live = false, copyId) {
   if (msgs === null || msgs === undefined) return;
   msgid ??= generateId();
   const odd = []; // types that Node-RED complains of a second time when it sends the others
@@ -204,6 +204,7 @@ function results(self, token, msgid, msgs, copy, live = false) {
         !isDate(msg)
       ) {
         if (!(count++ === 0 && copy) && msg[TOKEN] === undefined) msg._msgid = msgid;
+        if (copyId !== undefined && msg[TOKEN] === undefined) msg._copyId = copyId;
         return true;
       }
       const type =

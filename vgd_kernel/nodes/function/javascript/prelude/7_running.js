@@ -6,6 +6,7 @@ function raise(error) {
 Object.assign(vgd, {
   run(self, token, msg) {
     const msgid = msg._msgid;
+    const copyId = msg._copyId;
     const base = self.node;
     if (self.spec.hasVariables) useRecent(self);
     const node = {
@@ -28,7 +29,8 @@ Object.assign(vgd, {
           msgid,
           copy === false ? msgs : sendable(msgs, msgid),
           copy !== false,
-          copy === false
+          copy === false,
+          copyId
         );
         if (copy !== false && Array.isArray(msgs)) write();
       },
@@ -51,7 +53,7 @@ Object.assign(vgd, {
         alone = true;
         self.op('s', token, pack(msg), null, true);
       } else if (value !== null && value !== undefined)
-        results(self, token, msg._msgid, value, false);
+        results(self, token, msg._msgid, value, false, false, copyId);
       if (end) self.op('d', token, self.spec.completes ? pack(msg) : null);
     };
     const fail = error => {

@@ -1,0 +1,140 @@
+"""*Exactly once* writes each copy of a message once. Crashes: tests/integration/test_ledger.py."""
+
+import contextlib
+import sqlite3
+
+import pytest
+from scripted_nodes import core, on_tab
+
+from vgd_kernel import Flow
+from vgd_kernel.features.deployments.partitions import cut
+from vgd_kernel.model.document.forks import FORKS_ENTRY, find_forks
+from vgd_kernel.toolkit.distribution.placement import Placement
+from vgd_kernel.toolkit.runtime.buffering import derived_id
+
+pytestmark = pytest.mark.integration
+
+MSGID = "0123456789abcdef"
+
+
+def step(id, *targets):
+    return core(id, "change", *targets, rules=[])
+
+
+def store(folder):
+    sql = {"setup": "CREATE TABLE IF NOT EXISTS r (n)", "query": "INSERT INTO r VALUES (?)"}
+    return core("store", "sql", file=str(folder / "r.db"), exactly_once=True, **sql)
+
+
+def rows(folder, table="r"):
+    with contextlib.closing(sqlite3.connect(folder / "r.db")) as file:
+        return file.execute(f"SELECT * FROM {table}").fetchall()
+
+
+def deliver_twice(folder, *entries, payload=1):
+    """Return the number of rows that a message writes, and check that a redelivery adds none."""
+    counts = []
+    with Flow("once", on_tab(*entries, store(folder))).run() as run:
+        for _ in range(2):
+            run.send("go", {"_msgid": MSGID, "payload": payload})
+            assert run.wait(60)
+            assert [line.text for line in run.logs() if line.level == "error"] == []
+            counts.append(len(rows(folder)))
+    assert counts[0] == counts[1]
+    return counts[0]
+
+
+DIAMOND = step("go", "a", "b"), step("a", "merge"), step("b", "merge")
+ISLAND = core("island", "function", func="return msg", libs=[{"var": "os", "module": "os"}])
+"""This node makes its tab run in Node-RED's runtime."""
+
+
+@pytest.mark.parametrize(
+    ("type", "fields", "count"),
+    [
+        ("outbox", {}, 2),
+        ("outbox", {"at_once": 4}, 2),
+        ("python", {"code": "return {'payload': 1}"}, 2),
+        ("python", {"code": "return {'payload': 1}", "run_in": "thread"}, 2),
+        ("python", {"code": "return {'payload': 1}", "run_in": "process"}, 2),
+        ("python", {"code": "return [[{'payload': 1}, {'payload': 1}]]"}, 4),
+        ("python", {"code": "for _ in 'ab': node.send({'payload': 1})"}, 4),
+        ("python", {"code": "msg['_msgid'] = 'order 7'\nreturn msg"}, 1),
+    ],
+)
+def test_copies_stay_apart_after_their_branches_merge(tmp_path, type, fields, count):
+    assert deliver_twice(tmp_path, *DIAMOND, core("merge", type, "store", **fields)) == count
+
+
+@pytest.mark.parametrize("others", [[], [ISLAND]], ids=["python", "nodejs"])
+@pytest.mark.parametrize(
+    ("code", "count"),
+    [
+        ("return {payload: 1}", 2),
+        ("return {payload: [msg.payload].map(Math.random)[0]}", 2),
+        ("node.send({payload: 1}); node.send({payload: 1})", 4),
+        ("await new Promise(go => setTimeout(go, 5)); return {payload: 1}", 2),
+        ("setTimeout(() => node.send({payload: 1}), 5)", 2),
+    ],
+)
+def test_a_function_passes_the_identity_on_to_new_messages(tmp_path, others, code, count):
+    merge = core("merge", "function", "store", func=code)
+    assert deliver_twice(tmp_path, *DIAMOND, merge, *others) == count
+
+
+def test_the_parts_of_each_copy_are_written(tmp_path):
+    assert deliver_twice(tmp_path, *DIAMOND, core("merge", "split", "store"), payload=[1, 1]) == 4
+
+
+BOTH = {"rules": [{"t": "nnull"}] * 2, "checkall": "true", "outputs": 2, "property": "payload"}
+LINKS = [
+    step("go", "link"),
+    core("link", "link out", links=["a", "b"], wires=[]),
+    *(core(id, "link in", "merge", links=["link"]) for id in "ab"),
+]
+COUNT_TO_3 = "msg['payload'] += 1\nreturn msg if msg['payload'] <= 3 else None"
+FORKS = {
+    "shortcut": [step("go", "a", "merge"), step("a", "merge")],
+    "outputs": [core("go", "switch", wires=[["merge"], ["merge"]], **BOTH)],
+    "links": LINKS,
+    "links in Node.js": [*LINKS, ISLAND],
+    "complete": [step("go", "merge"), core("done", "complete", "merge", scope=["go"])],
+    "loop": [core("go", "python", "merge", "a", code=COUNT_TO_3), step("a", "go")],
+}
+
+
+@pytest.mark.parametrize("kind", FORKS)
+def test_each_kind_of_fork_writes_both_copies(tmp_path, kind):
+    assert deliver_twice(tmp_path, *FORKS[kind], step("merge", "store")) == 2
+
+
+def test_the_sources_of_a_batch_share_an_id_and_are_both_written(tmp_path):
+    sources = [core(id, "inject", "merge", payload="1", payloadType="num") for id in "ab"]
+    Flow("once", on_tab(*sources, step("merge", "store"), store(tmp_path))).run(wait=True)
+    assert len(rows(tmp_path)) == 2
+
+
+def test_a_deploy_that_changes_only_the_node_gives_copies_their_ids(tmp_path):
+    nodes = *DIAMOND, step("merge", "store")
+    with Flow("once", on_tab(*nodes, store(tmp_path) | {"exactly_once": False})).run() as run:
+        run.deploy(Flow("once", on_tab(*nodes, store(tmp_path))))
+        for _ in range(2):
+            run.send("go", {"_msgid": MSGID, "payload": 1})
+            assert run.wait(60)
+    assert len(rows(tmp_path)) == 2
+
+
+def test_branches_that_end_at_the_node_keep_the_ids_of_earlier_releases(tmp_path):
+    deliver_twice(tmp_path, step("go", "a", "b"), step("a", "store"), step("b", "store"))
+    ids = {derived_id("store", id, MSGID) + derived_id(MSGID, id, "store") for id in "ab"}
+    assert {row[0] for row in rows(tmp_path, "vgd_message_ids")} == ids
+
+
+@pytest.mark.parametrize("is_on", [False, True])
+def test_partitions_know_the_forks_only_if_a_node_needs_them(tmp_path, is_on):
+    remote = store(tmp_path) | {"exactly_once": is_on, "vgd": {"placement": {"labels": {"a": "b"}}}}
+    first, second = cut(on_tab(*DIAMOND, step("merge", "store"), remote), Placement()).partitions
+    for part in (first, second):
+        nodes = {entry["id"]: entry for entry in part.entries}
+        assert (FORKS_ENTRY in nodes) == is_on
+        assert getattr(find_forks(nodes), "receivers", None) == ({"a", "b"} if is_on else None)
