@@ -36,9 +36,10 @@ c.Spawner.pre_spawn_hook = prepare
 def hub(tmp_path):
     """A hub with a share that an earlier release has stored."""
     write_json(tmp_path / "spaces/shares.json", [OLD_SHARE])
-    settings = tmp_path / "homes/ada/.jupyter/lab/user-settings/@jupyterlab/apputils-extension"
     quiet = {"fetchNews": "false", "checkForUpdates": False}
-    write_json(settings / "notification.jupyterlab-settings", quiet)
+    for user in ("ada", "mia"):
+        settings = tmp_path / f"homes/{user}/.jupyter/lab/user-settings/@jupyterlab"
+        write_json(settings / "apputils-extension/notification.jupyterlab-settings", quiet)
     (config := tmp_path / "with_lab.py").write_text(EXAMPLE.read_text() + SERVERS)
     processes = Processes(tmp_path)
     try:
@@ -91,3 +92,40 @@ def test_the_owner_releases_a_value_confirms_an_old_share_and_hides_it_again(hub
         hidden.get_by_role("button", name=f"Hide {GENE}").click()
         expect(hidden).not_to_contain_text("Released")
         assert GENE not in code_for_viewer()
+
+
+@pytest.mark.long("web/features/hub/lab/sharedFile.test.ts")
+@pytest.mark.timeout(600)
+def test_a_guest_and_the_owner_edit_different_nodes_and_both_save(hub, page):
+    name = "plant.flow.json"
+    a, b, c = (
+        {"id": id, "type": "debug", "z": "tab", "x": 200, "y": y, "wires": []}
+        for id, y in (("a", 100), ("b", 200), ("c", 300))
+    )
+    with (
+        closing(Person(hub, "ada")) as ada,
+        closing(Person(hub, "mia")) as mia,
+        ada.own_server() as owner,
+        mia.own_server(),
+    ):
+
+        def stored():
+            return owner._call("GET", f"flows/{name}")
+
+        owner.save_flow(name, [FLOW[0], a, b, c])
+        owner.share("flow", name, "mia", "edit")
+        page.goto(f"{hub.url}/hub/login?next=/user/mia/lab")
+        page.locator("#username_input").fill("mia")
+        page.locator("#password_input").fill("tulip-time")
+        page.locator("#login_submit").click()
+        page.get_by_title("shared items and group spaces").click()
+        page.get_by_test_id(f"shared-flow-{name}").click()
+        page.get_by_test_id("node-a").click()
+        page.keyboard.press("Delete")
+
+        owner.save_flow(name, [FLOW[0], a, b], revision=stored()["revision"])
+        expect(page.get_by_test_id("node-c")).to_have_count(0)
+        expect(page.get_by_test_id("space-save")).to_have_text("Save")
+        page.keyboard.press("Control+s")
+        expect(page.get_by_test_id("space-save")).to_have_text("Saved")
+        assert [entry["id"] for entry in stored()["flow"]] == ["tab", "b"]

@@ -4,7 +4,7 @@ import { ReactWidget, type IThemeManager } from '@jupyterlab/apputils';
 import type { JSX } from 'react';
 import { FlowEditor } from '../../../canvas/FlowEditor.js';
 import { throttledSchedule } from '../../../canvas/throttle.js';
-import { isObject, textOf } from '../../../model/entry.js';
+import { isObject } from '../../../model/entry.js';
 import { FlowDoc, type FlowStore } from '../../../model/flow.js';
 import { Live } from '../../../model/live.js';
 import { parsePalette, type Palette } from '../../../model/palette.js';
@@ -15,6 +15,9 @@ import { DeploymentHost, deploymentName } from '../../deployments/lab/api.js';
 import { flowIcon } from '../../../lab/icon.js';
 import { ReadOnlyFlow } from '../../../canvas/readOnlyFlow.js';
 import type { SpaceItem } from '../../../lab/spaces.js';
+import { SharedFile } from './sharedFile.js';
+
+const REFRESH_MS = 3000;
 
 export class SpaceCanvas extends ReactWidget {
   private readonly live = new Live(throttledSchedule());
@@ -22,6 +25,8 @@ export class SpaceCanvas extends ReactWidget {
   private readonly host: DeploymentHost;
   private readonly mayEdit: boolean;
   private store: FlowStore | null = null;
+  private file: SharedFile | null = null;
+  private timer: ReturnType<typeof setTimeout> | undefined;
   private palette: Palette = new Map();
   /** The revision of the file or the deployment when it was loaded. */
   private revision = '';
@@ -40,6 +45,7 @@ export class SpaceCanvas extends ReactWidget {
     this.api = home.inSpace(space);
     this.mayEdit = permissions.has(kind === 'flow' ? 'flows:change' : 'deployments:change');
     this.addClass('vgd-space-canvas');
+    this.node.tabIndex = -1;
     this.title.label = `${name.split('/').at(-1)} (${space})`;
     this.title.icon = flowIcon;
     this.title.closable = true;
@@ -68,9 +74,15 @@ export class SpaceCanvas extends ReactWidget {
   override dispose(): void {
     if (this.isDisposed) return;
     this.themes?.themeChanged.disconnect(this.update, this);
+    clearTimeout(this.timer);
     this.host.disconnect();
     if (this.store instanceof FlowDoc) this.store.destroy();
     super.dispose();
+  }
+
+  /** Takes the focus, so that shortcuts work as soon as the tab is selected. */
+  protected override onActivateRequest(): void {
+    if (!this.node.contains(document.activeElement)) this.node.focus();
   }
 
   protected override onCloseRequest(): void {
@@ -151,7 +163,11 @@ export class SpaceCanvas extends ReactWidget {
     }
     const doc = this.store instanceof FlowDoc ? this.store : new FlowDoc();
     doc.load(JSON.stringify(flow));
-    if (doc !== this.store) {
+    if (this.shown.kind === 'flow') {
+      const path = ['flows', ...this.shown.name.split('/')];
+      this.file = new SharedFile(this.api, path, doc, this.revision, this.setEdited.bind(this));
+      void this.follow();
+    } else if (doc !== this.store) {
       doc.onEdit(own => {
         if (own) this.setEdited(true);
       });
@@ -173,13 +189,17 @@ export class SpaceCanvas extends ReactWidget {
       );
   }
 
-  private async save(): Promise<void> {
-    const flow = this.store?.getSnapshot().entries;
+  /** Merges the saves of others while the tab is shown. */
+  private async follow(): Promise<void> {
+    if (this.isVisible && !document.hidden) {
+      await this.file?.refresh().catch(() => undefined); // a save reports server errors
+    }
+    if (!this.isDisposed) this.timer = setTimeout(() => void this.follow(), REFRESH_MS);
+  }
+
+  async save(): Promise<void> {
     try {
-      const path = ['flows', ...this.shown.name.split('/')];
-      const saved = await this.api.request('PUT', path, { flow, revision: this.revision });
-      this.revision = isObject(saved) ? textOf(saved['revision']) : '';
-      this.setEdited(flow !== this.store?.getSnapshot().entries);
+      if (this.isEdited) await this.file?.save();
     } catch (error) {
       this.live.say('error', reasonOf(error));
     }

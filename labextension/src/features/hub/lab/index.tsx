@@ -23,10 +23,12 @@ import { addSidePanel, SidePanel } from '../../../lab/sidebar/SidePanel.js';
 import { CONFIRMING, LabHubActions, PANEL } from './hubActions.js';
 import { Hub, IHub } from '../../../lab/spaces.js';
 import { ShareForm } from './ShareForm.js';
+import { SpaceCanvas } from './SpaceCanvas.js';
 import { SpacesView } from './SpacesView.js';
 import type { LabFeature } from '../../../lab/features.js';
 
 const SHARE = 'vgd:share-flow';
+const SAVE = 'vgd:save-shared-flow';
 
 // The icon of spaces: a folder with a person.
 
@@ -54,6 +56,7 @@ const spacesPlugin: JupyterFrontEndPlugin<Hub> = {
     const hub: Hub = new Hub(api, new LabHubActions(app, api, themes, () => hub.getSnapshot()));
     addShare(app, hub);
     addCopy(app, hub);
+    addSave(app);
     void hub.ready.then(() => {
       if (hub.getSnapshot().spaces.length === 0) return;
       const panel = new SidePanel({
@@ -117,6 +120,19 @@ function addShare(app: JupyterFrontEnd, hub: Hub): void {
         .then(() => undefined);
     }
   });
+}
+
+/** JupyterLab's own command saves only the documents of the user's server. */
+function addSave(app: JupyterFrontEnd): void {
+  app.commands.addCommand(SAVE, {
+    label: 'Save Shared Flow',
+    describedBy: { args: NO_ARGUMENTS },
+    execute: async () => {
+      const tab = app.shell.currentWidget;
+      if (tab instanceof SpaceCanvas) await tab.save();
+    }
+  });
+  app.commands.addKeyBinding({ command: SAVE, keys: ['Accel S'], selector: '.vgd-space-canvas' });
 }
 
 function addCopy(app: JupyterFrontEnd, hub: Hub): void {
