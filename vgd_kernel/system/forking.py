@@ -94,9 +94,15 @@ def _replace_streams(stdin: int, stdout: int, stderr: int) -> None:
     os.dup2(stderr, 2)
     # The old objects remember whether their files could seek.
     sys.stdin = os.fdopen(0, encoding="utf-8", closefd=False)
-    sys.stdout = os.fdopen(1, "w", encoding="utf-8", closefd=False)
+    sys.stdout = os.fdopen(1, "w", encoding="utf-8", newline="\n", closefd=False)
     sys.stderr = os.fdopen(
-        2, "w", buffering=1, encoding="utf-8", errors="backslashreplace", closefd=False
+        2,
+        "w",
+        buffering=1,
+        encoding="utf-8",
+        errors="backslashreplace",
+        newline="\n",
+        closefd=False,
     )
 
 

@@ -212,7 +212,7 @@ def _extract(content: bytes, folder: Path) -> None:
     config = folder / "config.json"
     settings = json.loads(config.read_bytes(), object_hook=without_loaders)
     settings.pop("configuration_files", None)  # they would replace this one
-    config.write_text(json.dumps(settings), "utf-8")
+    config.write_text(json.dumps(settings), "utf-8", newline="\n")
     if (index := folder / "model.safetensors.index.json").exists():
         for shard in json.loads(index.read_bytes())["weight_map"].values():
             if not (is_model_file(shard) and shard.endswith(".safetensors")):
