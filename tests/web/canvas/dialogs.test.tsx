@@ -330,7 +330,9 @@ describe('a scheduled flow', () => {
     const timezone = new Intl.DateTimeFormat().resolvedOptions().timeZone;
     expect(ask).toHaveBeenLastCalledWith('hosting.schedule', { cron: '0 6 * * *', timezone });
     // the notice can be rendered before the dialog closes
-    await vi.waitFor(() => expect(screen.queryByTestId('schedule-dialog')).toBeNull());
+    await vi.waitFor(() => {
+      expect(screen.queryByTestId('schedule-dialog')).toBeNull();
+    });
   });
 
   it('is scheduled at an interval', async () => {

@@ -1,8 +1,8 @@
-"""Runs a form's submissions through its flow, and lets the steps find the current one."""
+"""Runs a form's submissions through its flow."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING
 
 from vgd_kernel.features.tables.nodes._handover import convert_payload
 from vgd_kernel.features.tables.nodes._table import MissingColumnError
@@ -14,12 +14,6 @@ from vgd_kernel.toolkit.security.redaction import redact
 if TYPE_CHECKING:
     from vgd_kernel.features.tables.nodes.form import FormSource
     from vgd_kernel.features.tables.pages.submission import Submission
-
-
-def submission_of(ctx: Context) -> Submission | None:
-    """Return the submission that a node is a step of now, if any."""
-    batch = platform(ctx).batch
-    return None if batch is None else cast("Submission", batch.subject)
 
 
 async def run_submission(node: FormSource, ctx: Context, submission: Submission) -> None:

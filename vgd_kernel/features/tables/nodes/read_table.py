@@ -11,6 +11,7 @@ from typing import Annotated, Any, ClassVar, Literal, get_args
 
 from pydantic import BeforeValidator, Field
 
+from vgd_kernel.features.tables.nodes._current_submission import submission_of
 from vgd_kernel.features.tables.nodes._formats.options import (
     ColumnType,
     DateOrder,
@@ -23,7 +24,6 @@ from vgd_kernel.features.tables.nodes._formats.options import (
 from vgd_kernel.features.tables.nodes._handover import convert_payload
 from vgd_kernel.features.tables.nodes._planning import scan_or_read
 from vgd_kernel.features.tables.nodes._sources import read_at_start
-from vgd_kernel.features.tables.nodes._submissions import submission_of
 from vgd_kernel.features.tables.nodes._table import SOURCE_COLOR, PandasCode, Table, counted
 from vgd_kernel.features.tables.nodes._table_files import (
     AS_TEXT,

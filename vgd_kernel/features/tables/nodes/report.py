@@ -12,9 +12,9 @@ from typing import Any, ClassVar, Literal
 from pydantic import Field
 
 from vgd_kernel.features.tables.model import PAGE_SUFFIX, PDF_SUFFIX, Publishing
+from vgd_kernel.features.tables.nodes._current_submission import submission_of
 from vgd_kernel.features.tables.nodes._page_node import PageNode
 from vgd_kernel.features.tables.nodes._report_parts import Part, check_room, layout_of, part_of
-from vgd_kernel.features.tables.nodes._submissions import submission_of
 from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, counted
 from vgd_kernel.features.tables.nodes._warnings import summarize
 from vgd_kernel.features.tables.preview import Arrival, Preview

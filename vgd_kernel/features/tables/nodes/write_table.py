@@ -22,13 +22,13 @@ from vgd_kernel.features.tables.empty_lists import (
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes._api_files import ApiFiles
 from vgd_kernel.features.tables.nodes._appends import Appends, SaveOnce
+from vgd_kernel.features.tables.nodes._current_submission import submission_of
 from vgd_kernel.features.tables.nodes._file_rows import input_jumps, numbered_by
 from vgd_kernel.features.tables.nodes._formats.options import Format, Options, TableError
 from vgd_kernel.features.tables.nodes._frames import table_payload, to_frame, to_table
 from vgd_kernel.features.tables.nodes._handover import convert_payload
 from vgd_kernel.features.tables.nodes._planning import before_write, streaming
 from vgd_kernel.features.tables.nodes._step import ColumnNames
-from vgd_kernel.features.tables.nodes._submissions import submission_of
 from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, PandasCode, Table, counted
 from vgd_kernel.features.tables.nodes._table_files import (
     AS_TEXT,
