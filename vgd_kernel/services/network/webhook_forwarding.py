@@ -141,7 +141,8 @@ class Front:
         with contextlib.suppress(UnreachableError):
             if self._tunnel is not None:
                 return await self._tunnel.forward("", scope, receive, send)
-        return await refuse(scope, send, 503, "The server is starting, or waiting for a leader.")
+        reason = "The server is starting, stopping or waiting for a leader."
+        return await refuse(scope, send, 503, reason)
 
 
 class FrontLink:

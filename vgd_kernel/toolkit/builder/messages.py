@@ -563,7 +563,7 @@ def _constant(value: Any) -> Any:
         raise NodeArgumentError(f"{value!r} cannot be used here. Use msg or expr, or a constant.")
     raise NodeArgumentError(
         f"A {type(value).__name__} cannot be stored in a flow. Use a string, number, boolean, list "
-        "or dict, or compute the value in a python node."
+        "or dict, start the flow with notebook_variable(value), or compute it in a python node."
     )
 
 
