@@ -141,7 +141,7 @@ def listening_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
             address["key"] = page_key.answer()
         return address
 
-    return {"run.http": http}
+    return {"run.http": http}  # not `ReadOnly`, because the key bypasses a page's password
 
 
 def _raise_known_cause(faults: Sequence[Fault], node: str, *, has_port: bool) -> None:

@@ -8,6 +8,8 @@ import aiohttp
 import bcrypt
 import pytest
 
+from vgd_kernel.services.inspection import read_only_questions
+
 pytestmark = pytest.mark.asyncio
 
 HASH = bcrypt.hashpw(b"open sesame", bcrypt.gensalt(4)).decode()
@@ -188,3 +190,12 @@ async def test_changes_by_others_are_never_overwritten(server):
     assert on_disk(server) == theirs
     await server.runtime.reload()
     assert (await deploy(server, ["pulled"]))[0] == 200
+
+
+async def test_a_reader_does_not_get_the_key_of_a_page(serve):
+    server = await serve(serve={**GUARDED, "admin_default": "read"})
+    page = {"id": "page", "type": "report", "z": "t", "url": "/page", "wires": []}
+    await server.runtime.deploy([{"id": "t", "type": "tab"}, page])
+    assert server.runtime.run.shared_state.offers["page"]
+    assert set(await ask(server, "run.http", node="page")) == {"machine", "host", "port", "root"}
+    assert "run.http" not in read_only_questions()  # all that a deployment's viewers may ask

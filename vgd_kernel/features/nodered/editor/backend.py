@@ -102,7 +102,11 @@ class EditorBackend:
         if question == "editor.session":
             return json_answer(self._session(user))
         try:
-            return json_answer(await self._route(question, args))
+            value = await self._route(question, args)
+            if question == "run.http":
+                # The key bypasses a page's password. Only Jupyter's proxy needs it.
+                value.pop("key", None)
+            return json_answer(value)
         except RefusedError:
             raise
         except VgdError as error:
