@@ -207,3 +207,16 @@ async def test_a_flow_in_a_notebook_step_advances_the_watermark_of_the_job(sched
     job, api.orders = await create(schedule, flow), [order(7)]
     assert (await run_once(schedule, job)).error == ""
     assert await watermarks(schedule, job) == ["7"]
+
+
+async def test_a_run_with_other_parameters_has_its_own_watermark(schedule, api):
+    flow = Flow("load")
+    new_orders(flow, api).write_table("orders_${site}.csv", append=True)
+    flow["tab"].configure(parameters={"site": "east", "day": ""})
+    job = await create(schedule, flow, trigger=DAILY | {"parameter": "day"})
+    for day, parameters in enumerate([{}, {"site": "west"}, {"site": "east"}], start=1):
+        api.orders = [order(number, at(number)) for number in range(1, day + 1)]
+        run = await run_once(schedule, job, parameters=parameters, due_time=at(day))
+        assert run.state == "succeeded", run.error
+    assert list(pd.read_csv("orders_east.csv")["id"]) == [1, 2, 3]
+    assert list(pd.read_csv("orders_west.csv")["id"]) == [1, 2]

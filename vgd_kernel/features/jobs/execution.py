@@ -268,7 +268,8 @@ class Execution:
     ) -> dict[str, Any]:
         """Run the target from the job's watermarks, and return the facts for `_ended`."""
         folder = self._launcher.root / run.folder
-        await asyncio.to_thread(self._store[WatermarkTable].begin_attempt, job, folder)
+        overrides = await asyncio.to_thread(self._launcher.overrides, job, run)
+        await asyncio.to_thread(self._store[WatermarkTable].begin_attempt, job, folder, overrides)
         facts = await self._launcher.call(job, run, resumes, fills)
         watermarks = await asyncio.to_thread(WatermarkLog(folder / WATERMARKS).read)
         warning = " ".join([facts["warning"], *watermarks.warnings()]).strip()

@@ -16,7 +16,14 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.jobs.approvals import Approvals
-from vgd_kernel.features.jobs.model import FileTrigger, Job, JobRun, Progress, TimeTrigger
+from vgd_kernel.features.jobs.model import (
+    EventTrigger,
+    FileTrigger,
+    Job,
+    JobRun,
+    Progress,
+    TimeTrigger,
+)
 from vgd_kernel.features.jobs.running import JobRunner
 from vgd_kernel.features.jobs.running.flow_parameters import STARTING, read_flow, secret_parameters
 from vgd_kernel.features.jobs.running.folder import (
@@ -102,6 +109,18 @@ class RunLauncher:
         for name in job.parameters:
             declared.setdefault(name, Parameter(name, None, ""))
         return {name: each for name, each in declared.items() if name not in omitted}
+
+    def overrides(self, job: Job, run: JobRun) -> dict[str, Any]:
+        """Return the parameters in which a run differs from its job, except the trigger's."""
+        names = {*run.parameters, *job.parameters} - {run.due_parameter}
+        if isinstance(job.trigger, EventTrigger):
+            names.discard(job.trigger.parameter)
+        defaults: dict[str, Any] = {}
+        if names & (run.parameters.keys() ^ job.parameters.keys()):
+            with contextlib.suppress(VgdError):  # the run reports it
+                defaults = {name: each.default for name, each in self.form_parameters(job).items()}
+        usual, actual = defaults | job.parameters, defaults | run.parameters
+        return {name: actual.get(name) for name in names if actual.get(name) != usual.get(name)}
 
     def event_value(self, job: Job, value: Any) -> Any:
         """Return a trigger's value, or a reference if it has a secret or a secret's name."""

@@ -49,6 +49,7 @@ class RunWatermarks:
         held: For sources that must not advance, the step whose error was caught.
         may_overlap: The job allows several runs at once, which would load the same records.
         files: Hashes of the names of the files that the run has created, and so may replace.
+        overrides: A hash of the parameters in which the run differs from its job, or empty.
     """
 
     stored: dict[str, Watermark] = field(default_factory=dict)
@@ -56,6 +57,7 @@ class RunWatermarks:
     held: dict[str, str] = field(default_factory=dict)
     may_overlap: bool = False
     files: list[str] = field(default_factory=list)
+    overrides: str = ""
 
     def warnings(self) -> list[str]:
         """Return why watermarks stay where they are, although the run has succeeded."""
@@ -94,6 +96,7 @@ class WatermarkLog:
                 merged.held |= entry["held"]
                 merged.may_overlap |= entry["may_overlap"]
                 merged.files += entry.get("files", ())
+                merged.overrides = merged.overrides or entry.get("overrides", "")
         return merged
 
     def add(self, entry: RunWatermarks) -> None:

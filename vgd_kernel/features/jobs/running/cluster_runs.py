@@ -37,6 +37,7 @@ from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.services.run_record import read_record
 from vgd_kernel.toolkit.distribution.placement import Placement
+from vgd_kernel.toolkit.runtime.watermarks import WATERMARKS
 
 logger = logging.getLogger(__name__)
 
@@ -150,7 +151,7 @@ def _choose_workers(
         raise TargetError(
             f"Worker {cards[0].name} is too old for the flow's Python environment. Upgrade it."
         )
-    if order.retry_files:
+    if order.retry_files.keys() - {WATERMARKS}:  # a worker that ignores them has no API source
         if able := [card.name for card in cards if card.can(RETRY_CAPABILITY)]:
             return able
         raise TargetError(

@@ -1,9 +1,11 @@
 """The table of the watermarks of jobs; see `vgd_kernel.toolkit.runtime.watermarks`."""
 
+import hashlib
 import json
 import sqlite3
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
+from typing import Any
 
 from vgd_kernel.features.jobs.model import Job
 from vgd_kernel.system.files import write_atomic
@@ -37,16 +39,19 @@ class WatermarkTable:
         with self._database.transaction() as connection:
             connection.execute("DELETE FROM job_watermark WHERE job = ?", (job,))
 
-    def begin_attempt(self, job: Job, folder: Path) -> None:
+    def begin_attempt(self, job: Job, folder: Path, overrides: Mapping[str, Any]) -> None:
         """Write a job's watermarks into a run's folder.
 
         The proposals of earlier attempts stay: a retry may skip the source, or else has to deliver
-        the same records.
+        the same records. ``overrides`` are the parameters in which the run differs from the job.
         """
         log, stored = WatermarkLog(folder / WATERMARKS), self.of(job.id)
         earlier = log.read()
         proposed = _current_proposals(earlier, stored)
         entry = RunWatermarks(stored, proposed, may_overlap=job.at_once > 1)
+        if overrides:
+            text = json.dumps(overrides, sort_keys=True, default=str)
+            entry.overrides = hashlib.sha256(text.encode()).hexdigest()
         if earlier.stored == stored:  # else another run may have written them since
             entry.files = earlier.files
         if entry != RunWatermarks() or log.file.exists():

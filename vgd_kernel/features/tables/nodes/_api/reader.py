@@ -111,6 +111,8 @@ class ApiReader:
             raise FlowError(_OVERLAPS)
         self._explain_if_not_remembered()
         source = self._source_key(first, templates)
+        if watermarks.overrides:  # any later step may use them to drop or redirect records
+            source = digest([source, watermarks.overrides])
         self._advancing.add(source)
         self._hold_after_error()
         start = watermarks.stored.get(source) or _initial_watermark(node, templates)
