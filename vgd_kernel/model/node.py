@@ -348,8 +348,13 @@ class Node(BaseModel):
         return entry if cls.follows_node_red() else with_implied_modes(layout_of(cls), entry)
 
     @classmethod
-    def _with_variables(cls, entry: Any, lookup: Callable[[str], Any]) -> Any:
-        """Return an entry with the variables substituted that its fields name."""
+    def _with_variables(
+        cls, entry: Any, lookup: Callable[[str], Any], optional: Container[str] = ()
+    ) -> Any:
+        """Return an entry with the variables substituted that its fields name.
+
+        Only the ``optional`` variables, which are the fields of a form, may be None.
+        """
         return entry
 
     @classmethod

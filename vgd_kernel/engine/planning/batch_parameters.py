@@ -41,7 +41,7 @@ def with_parameters(plan: Plan, steps: Collection[str], batch: Batch) -> Plan:
             entry = for_fields.substituted(raw)
             _check_free_text(nodes[id], entry, with_other_texts.substituted(raw))
             entry = {**entry, **_filled_texts(nodes[id], raw, field_values)}
-            nodes[id] = _reconfigured(nodes[id], entry, environment)
+            nodes[id] = _reconfigured(nodes[id], entry, environment, batch.parameters)
     return replace(plan, nodes=nodes)
 
 
@@ -76,10 +76,13 @@ def _filled_texts(node: NodePlan, raw: Entry, values: Mapping[str, Any]) -> dict
     return texts
 
 
-def _reconfigured(node: NodePlan, entry: Entry, environment: Environment) -> NodePlan:
+def _reconfigured(
+    node: NodePlan, entry: Entry, environment: Environment, optional: Collection[str] = ()
+) -> NodePlan:
     assert node.config is not None
     cls = type(node.config)
-    entry = {**cls._with_variables(entry, partial(environment.get, entry)), "type": node.type}
+    lookup = partial(environment.get, entry)
+    entry = {**cls._with_variables(entry, lookup, optional), "type": node.type}
     if entry == node.entry:
         return node
     # not through `ConfigCache`, which would register what a visitor types as secrets

@@ -15,7 +15,7 @@ from vgd_kernel import Flow
 from vgd_kernel.features.deployments.partitions import cut
 from vgd_kernel.features.tables.pages import form_page
 from vgd_kernel.features.tables.pages.fields import EntryError, FormField
-from vgd_kernel.model.errors import NodeConfigError
+from vgd_kernel.model.errors import FlowError, NodeConfigError
 from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = pytest.mark.asyncio
@@ -193,6 +193,26 @@ async def test_a_visitor_learns_what_is_wrong_with_their_table(content, text):
         assert "Check your file" in view["text"]
 
 
+@pytest.mark.parametrize(
+    "step",
+    [
+        {"mode": "expression", "expression": "note * 2 > 1"},
+        {"rules": [{"column": 'size"', "test": ">", "value": "1"}]},
+    ],
+)
+async def test_a_visitor_sees_nothing_of_the_owners_table(folder, step):
+    (folder / "own.csv").write_text("note,private_column\nprivate cell,1\n")
+    async with serving(
+        form("read", fields=[ORDERS]),
+        node("read", "read table", "step", path="own.csv"),
+        node("step", "filter rows", **step),
+    ) as site:
+        view = await submit(site, orders=("o.csv", b"a,b\nx,1\n"))
+        assert view["state"] == "failed"
+        assert "private" in site.logs("warn")[-1]
+        assert "private" not in str(view)
+
+
 async def test_a_catch_branch_gives_a_message_of_its_own():
     async with serving(
         form("work"),
@@ -324,6 +344,14 @@ async def test_entries_reach_table_steps_as_values(sales, step):
         site.run.send("read", {})  # outside of a submission, the flow's own value applies
         await until(lambda: msgs)
         assert list(msgs[0]["payload"]["region"]) == ["North"]
+
+
+async def test_a_parameter_without_a_value_fails_unless_it_is_a_field_of_the_form(sales):
+    flow = Flow()
+    flow.read_table(sales["path"]).filter_rows('amount > env("limit")')
+    flow["tab"].configure(parameters={"limit": None})
+    with pytest.raises(FlowError, match="limit"):
+        await asyncio.to_thread(flow.run, wait=True)
 
 
 @pytest.mark.parametrize(

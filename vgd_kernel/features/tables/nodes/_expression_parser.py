@@ -19,7 +19,7 @@ can be named ``end`` or ``case``.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Container, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
@@ -126,7 +126,7 @@ def parse(text: str, field: str = "expression") -> Syntax:
     return _Parser(text, field).parse()
 
 
-def with_variables(text: str, lookup: Callable[[str], Any]) -> str:
+def with_variables(text: str, lookup: Callable[[str], Any], optional: Container[str] = ()) -> str:
     """Replace each ``env("NAME")`` that has a value with a constant, never with a formula.
 
     In a job, ``due_date()`` becomes a constant too, so that every process and cache sees its value.
@@ -137,8 +137,9 @@ def with_variables(text: str, lookup: Callable[[str], Any]) -> str:
             return _due_date(lookup(DUE_TIME_VARIABLE)) or match[0]
         if not match["variable"]:
             return match[0]
-        value = lookup(match["variable"][1:-1])
-        if value is None:  # such as an empty field of a form
+        name = match["variable"][1:-1]
+        value = lookup(name)
+        if value is None and name in optional:  # an empty field of a form
             return "(null)"
         if isinstance(value, str):
             return "'" + value.replace("'", "''") + "'"

@@ -18,7 +18,7 @@ from vgd_kernel.features.tables.nodes._code_tree import calls_in, columns_in
 from vgd_kernel.features.tables.nodes._expression_parser import Span, wrong
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
-from vgd_kernel.features.tables.nodes._table import Kind, Table, literal
+from vgd_kernel.features.tables.nodes._table import Kind, MissingColumnError, Table, literal
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import UNDEFINED
 
@@ -152,7 +152,10 @@ class Scope:
     def placed(self, error: FieldError, span: Span | None) -> FieldError:
         """Add the position in the expression to an error about a column."""
         placed = self.wrong(f"{error.seen}, used" if span else error.seen, error.remedy, span)
-        return type(error)(str(placed), field=placed.field, span=placed.span)
+        copy = type(error)(str(placed), field=placed.field, span=placed.span)
+        if isinstance(copy, MissingColumnError) and isinstance(error, MissingColumnError):
+            copy.column = error.column
+        return copy
 
     def column(self, name: str, span: Span | None) -> Value:
         """Return a column.

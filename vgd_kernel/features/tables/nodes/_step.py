@@ -12,7 +12,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
@@ -101,9 +101,11 @@ class TableStep(Node):
     """A node that makes a table of the one in ``msg.payload``."""
 
     @classmethod
-    def _with_variables(cls, entry: Any, lookup: Callable[[str], Any]) -> Any:
+    def _with_variables(
+        cls, entry: Any, lookup: Callable[[str], Any], optional: Container[str] = ()
+    ) -> Any:
         if isinstance(text := entry.get("expression"), str):
-            return {**entry, "expression": with_variables(text, lookup)}
+            return {**entry, "expression": with_variables(text, lookup, optional)}
         return entry
 
     def reads(self) -> Reads:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from vgd_kernel.features.tables.nodes._handover import convert_payload
-from vgd_kernel.features.tables.nodes._table import MissingColumnError
+from vgd_kernel.features.tables.nodes._table import CheckedRows, MissingColumnError
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import NodeTimeoutError, VgdError
 from vgd_kernel.toolkit.runtime.platform_context import Batch, platform
@@ -59,13 +59,13 @@ async def _message_of(node: FormSource, submission: Submission) -> Message:
 
 
 def _for_visitor(failure: BaseException, *, has_upload: bool) -> str:
-    """Return what a visitor may know of an error. Most errors can quote code, SQL or paths."""
+    """Return what a visitor may know of an error. Most can quote code, SQL, paths or cells."""
     if isinstance(failure, NodeTimeoutError):
         return "The submission took too long, and was stopped."
-    if has_upload and isinstance(failure, VgdError):
-        is_about_table = isinstance(failure, MissingColumnError) or failure.bad_rows is not None
-        if is_about_table:
-            return f"{redact(failure.seen)}. Check your file."
+    if has_upload and isinstance(failure, MissingColumnError):  # its text lists the other columns
+        return f'The table has no column "{redact(failure.column)}". Check your file.'
+    if has_upload and isinstance(failure, VgdError) and isinstance(failure.bad_rows, CheckedRows):
+        return f"{redact(failure.seen)}. Check your file."
     if has_upload:
         return "The submission could not be processed. Check your file, or ask this page's owner."
     return "The submission could not be processed. Ask the owner of this page."

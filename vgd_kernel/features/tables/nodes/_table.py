@@ -19,6 +19,7 @@ from vgd_kernel.features.tables.nodes._code_tree import columns_in
 from vgd_kernel.features.tables.nodes._helpers import definitions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.model.errors import BadRows
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -236,6 +237,12 @@ def kind_of(column: pd.Series[Any]) -> Kind:
 class MissingColumnError(FieldError):
     """A field names a column that the table does not have."""
 
+    column = ""
+
+
+class CheckedRows(BadRows):
+    """The rows that fail *check table*, whose error names the rules and quotes no cells."""
+
 
 class ColumnTypeError(FieldError):
     """The cells of a column cannot be converted to the type that a step needs."""
@@ -255,7 +262,9 @@ def no_column(name: str, columns: Iterable[Any], *, field: str) -> FieldError:
     if isinstance(getattr(sys.modules.get("__main__"), name, None), int | float | str | list):
         action += f" {name} is a Python variable: to use its value, write it in the Python code."
     text = f'The table has no column "{name}". {expected}. {action}'
-    return MissingColumnError(text, field=field)
+    error = MissingColumnError(text, field=field)
+    error.column = name
+    return error
 
 
 _CODE_NAME = re.compile(

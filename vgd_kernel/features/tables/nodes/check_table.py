@@ -19,7 +19,7 @@ from vgd_kernel.features.tables.nodes._handover import convert_payload
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._reads import Reads
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
-from vgd_kernel.features.tables.nodes._table import Table, counted, literal, quoted
+from vgd_kernel.features.tables.nodes._table import CheckedRows, Table, counted, literal, quoted
 from vgd_kernel.features.tables.nodes.filter_rows import Condition
 from vgd_kernel.features.tables.preview import Arrival, FieldError, Preview
 from vgd_kernel.model import Context, Message, Phrase, Receive, Rows
@@ -235,7 +235,7 @@ class CheckTable(TableStep):
         seen = f"{counted(rows.count, 'row')} failed the check, starting at {first}: {details}."
         if self.action == "fail":
             error = ExpressionError(f"{seen} Fix the data, or route bad rows to the second output.")
-            error.bad_rows = rows
+            error.bad_rows = CheckedRows(rows.table, rows.column, rows.count)
             raise error
         table.warn(f"{seen} Bad rows go to the second output.")
 
