@@ -50,6 +50,7 @@ def run(arguments: argparse.Namespace) -> int:
         *_name_notes(document, registry),
         *_link_notes(document),
         *_branch_notes(document, registry),
+        *_node_notes(document, registry),
     ]
     for note in (*notes, *differences, *_engine_notes(document, registry)):
         say(f"{arguments.file}: note: {note}", error=arguments.json)
@@ -114,6 +115,13 @@ def _branch_notes(document: FlowDocument, registry: Registry) -> Iterator[str]:
                 f'The node "{entry_name(entry)}" drops the messages on its unwired outputs: '
                 f"{', '.join(unwired)}."
             )
+
+
+def _node_notes(document: FlowDocument, registry: Registry) -> Iterator[str]:
+    """Yield the notes of nodes about settings that work, but may not be intended."""
+    for entry in document:
+        if note := _declared(entry, "check_note", registry):
+            yield f'In the node "{entry_name(entry)}", {note}'
 
 
 def _declared(entry: Mapping[str, Any], name: str, registry: Registry) -> Any:

@@ -11,7 +11,6 @@ only when a database needs it.
 - `syntax`: parses it with sqlglot, for `effects` (what it changes) and `column_use`.
 - `incoming`: the tables of a message. `results`: converts result rows for messages.
 - `upsert`: updates and inserts by key. `mysql_tables`: stores tables on MariaDB and MySQL.
-- `flow_checks`: the warning about a DuckDB file name in SQLite.
 - `losses`: warnings about values that *Write to table* cannot store unchanged.
 - `times`, `sqlite_times`: time zones and time comparison.
 - `functions`: the SQL functions ``embed``, ``similar`` and ``complete``, which call models.

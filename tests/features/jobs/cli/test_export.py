@@ -29,7 +29,7 @@ def test_the_code_goes_to_a_file_and_the_notes_to_the_terminal(file, tmp_path, c
 
 
 def test_json_has_code_and_notes(file, capsys) -> None:
-    assert main(["export", "argo", file, "--image", "i", "--keep", "3", "--json"]) == 0
+    assert main(["export", "argo", file, "--keep", "3", "--json"]) == 0
     answer = json.loads(capsys.readouterr().out)
     assert "kind: WorkflowTemplate" in answer["code"]
     assert answer["notes"] == ['The job setting "keep" is not exported.']
@@ -50,3 +50,8 @@ def test_a_refusal_writes_nothing(file, options, message, tmp_path, capsys, monk
     assert main(["export", "airflow", file, "-o", "dag.py", *options]) == 2
     assert message in capsys.readouterr().err
     assert not (tmp_path / "dag.py").exists()
+
+
+def test_a_strict_export_to_argo_needs_no_image(file, capsys) -> None:
+    assert main(["export", "argo", file, "--strict"]) == 0
+    assert "# The image names no registry." in capsys.readouterr().out

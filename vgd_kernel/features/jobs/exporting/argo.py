@@ -47,6 +47,7 @@ _HEADER = (
     "volume claim stores the notebooks and their executed copies; the image needs papermill and\n"
     "# the kernels that the notebooks use. Install it with `kubectl apply -f`.\n"
 )
+_IMAGE_HINT = "# The image names no registry. Add the one that you pushed it to, or use --image.\n"
 
 
 def to_argo(workflow: Workflow, *, image: str = "", claim: str = "") -> Export:
@@ -61,14 +62,11 @@ def to_argo(workflow: Workflow, *, image: str = "", claim: str = "") -> Export:
     """
     plan, names = workflow.plan, step_names(workflow.steps, "-")
     name = identifier(plan.name, "-", "workflow")
-    image_notes = []
+    header = _HEADER
     if not image:
         # a tag cannot contain "+"; this is the name that build.sh gives
         image = f"visualgriddev-server:{version('visualgriddev').replace('+', '_')}"
-        image_notes.append(
-            f"The image {image} names no registry. Add the one that you pushed it to, or choose "
-            "an image with --image."
-        )
+        header += _IMAGE_HINT
     if claim and not re.fullmatch(r"[a-z0-9]([-.a-z0-9]*[a-z0-9])?", claim):
         raise ExportError(f"Invalid volume claim {claim!r}. Use a name such as my-notebooks.")
     variables = {key: _variable(key, value) for key, value in workflow.parameters.items()}
@@ -85,10 +83,10 @@ def to_argo(workflow: Workflow, *, image: str = "", claim: str = "") -> Export:
     if schedule := _schedule(plan):
         schedule["workflowSpec"] = {"workflowTemplateRef": {"name": name}}
         documents.append(_resource("CronWorkflow", name, schedule))
-    notes = all_notes(workflow, [*_notes(plan, is_scheduled=bool(schedule)), *image_notes])
+    notes = all_notes(workflow, _notes(plan, is_scheduled=bool(schedule)))
     text = yaml.dump_all(documents, Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=1000)
     separator = "#\n" if notes else ""
-    return Export(_HEADER + separator + comment(notes) + text, notes)
+    return Export(header + separator + comment(notes) + text, notes)
 
 
 class _Dumper(yaml.SafeDumper):

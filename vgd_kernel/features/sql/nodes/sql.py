@@ -180,6 +180,16 @@ class Sql(NodeWithCredentials):
         """Whether a job's log shows its info lines, such as the columns that it has added."""
         return self.if_exists == "upsert"
 
+    @property
+    def check_note(self) -> str:
+        """The note of ``vgd check`` about a DuckDB file name in SQLite, or an empty string."""
+        if self.engine != "sqlite" or not self.file.strip().lower().endswith((".duckdb", ".ddb")):
+            return ""
+        return (
+            f"{self.file} is opened with SQLite, because the extension does not choose the "
+            'database. For DuckDB, set engine="duckdb".'
+        )
+
     def ignores_message(self) -> bool:
         """Return whether it takes neither values, tables nor a sequence from its messages."""
         if self.table or self.table_names() or self.transaction == "sequence":
