@@ -10,7 +10,7 @@ from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.scheduling.ports import Inbox, Port, Target
 from vgd_kernel.engine.scheduling.sampling import Samples
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
-from vgd_kernel.model.document.forks import on_branch
+from vgd_kernel.model.document.forks import Stamp
 from vgd_kernel.model.document.node_names import name_and_type
 from vgd_kernel.model.message import SENDER, Message
 
@@ -160,8 +160,8 @@ class RunningNode:
         """Return `inbox_for` an output, which also gives copies their IDs where a branch begins."""
         inbox = self.inbox_for(sender.id)
         if sender.forks is not None:
-            for name in reversed(sender.forks.branches(sender.id, port, self.id)):
-                inbox = BranchInbox(inbox, name)
+            for stamp in reversed(sender.forks.stamps(sender.entry, port, self.id)):
+                inbox = BranchInbox(inbox, stamp)
         return inbox
 
     def inbox_for(self, sender: str) -> Inbox:
@@ -235,11 +235,11 @@ class SenderInbox(Inbox):
 class BranchInbox(Inbox):
     """The end of a wire on which a branch begins; see `vgd_kernel.model.document.forks`."""
 
-    __slots__ = ("_branch", "_inbox")
+    __slots__ = ("_inbox", "_stamp")
 
-    def __init__(self, inbox: Inbox, branch: str) -> None:
+    def __init__(self, inbox: Inbox, stamp: Stamp) -> None:
         self._inbox = inbox
-        self._branch = branch
+        self._stamp = stamp
 
     @property
     def cell(self) -> CellType:  # type: ignore[override]  # it is only read
@@ -249,12 +249,12 @@ class BranchInbox(Inbox):
     @property
     def deliver(self) -> Callable[[Any], None]:
         """The function that queues one message for the node."""
-        return lambda msg: self._inbox.deliver(on_branch(msg, self._branch))
+        return lambda msg: self._inbox.deliver(self._stamp(msg))
 
     @property
     def target(self) -> Target:
         """The function that passes one message to the node synchronously."""
-        return lambda msg: self._inbox.target(on_branch(msg, self._branch))
+        return lambda msg: self._inbox.target(self._stamp(msg))
 
 
 class DeadEnd(Inbox):

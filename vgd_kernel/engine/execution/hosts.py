@@ -316,7 +316,7 @@ class Hosts:
             forks = node.plan.forks
             for number, (port, wires) in enumerate(zip(node.ports, node.plan.wires, strict=False)):
                 # Copies get their IDs on Python's wires.
-                is_fork = forks and any(forks.branches(node.id, number, id) for id in wires)
+                is_fork = forks and any(forks.stamps(node.plan.entry, number, id) for id in wires)
                 ports[node.id].append(
                     Interest.STEPS if is_stepping or is_fork else self._interest(port, wires)
                 )

@@ -99,6 +99,12 @@ class NodeContext(CooperationMixin):
         if self._node.retrier is None or self._node.retrier.admit(msg):
             send(msg)
 
+    def _emit_switched(self, emit: Emit, result: Any, *, clone_first: bool = False) -> None:
+        forks = self._node.plan.forks  # a deploy can change them while the node runs
+        if forks is not None and isinstance(result, list):
+            result = forks.switched(self.id, result)
+        emit(result, clone_first=clone_first)
+
     def _emit_admitted(self, emit: Emit, result: Any, *, clone_first: bool = False) -> None:
         retrier = self._node.retrier
         msg = result if isinstance(result, dict) else {}
@@ -120,6 +126,8 @@ class NodeContext(CooperationMixin):
             self._emit = make_emit(self._node.ports, self._components.new_id, self.error)
             if (part_ids := self._node.part_ids) is not None:
                 self._emit = part_ids.emitting(self._emit, lambda: [*map(bool, self.wire_counts)])
+            if self._node.type == "switch":
+                self._emit = partial(self._emit_switched, self._emit)
             if self._node.retrier is not None:
                 self._emit = partial(self._emit_admitted, self._emit)
         return self._emit

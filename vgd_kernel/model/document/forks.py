@@ -11,17 +11,24 @@ wires cost nothing, and their messages are identified by ``_msgid`` alone.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 
-from vgd_kernel.model.document.wiring import reachable, wires_of
+from vgd_kernel.model.document.wiring import reachable, returns, wires_of
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.message import COPY_ID, Message, copy_id
 from vgd_kernel.toolkit.runtime.buffering import derived_id
 
 FORKS_ENTRY = "vgd:forks"
 """The ID of the hidden entry in which a partition finds the forks of the whole flow."""
+
+_EVENT_PROPERTIES = {"catch": "error", "complete": "complete"}
+"""By node type, the message property whose ``source`` is the node that is reported on."""
+
+Stamp = Callable[[Message], Message]
+"""Returns a message with the ID that it has on a branch."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,25 +39,67 @@ class Forks:
         receivers: Each is the first node of a branch, which begins at its input.
         senders: A branch begins at each of their outputs.
         inside: The nodes from there to a node that writes each message once.
+        switches: The outputs of each *switch* that meet again. Only a message that takes several
+            of them has forked.
+        listeners: The *catch* and *complete* nodes, where a branch begins for each node that they
+            report on. The values are the exceptions: a message that goes back to the node at which
+            it failed is a retry, and no copy.
     """
 
     receivers: set[str] = field(default_factory=set)
     senders: set[str] = field(default_factory=set)
     inside: set[str] = field(default_factory=set)
+    switches: dict[str, set[int]] = field(default_factory=dict)
+    listeners: dict[str, set[str]] = field(default_factory=dict)
 
-    def branches(self, sender: str, port: int, receiver: str) -> list[str]:
-        """Return the names of the branches that begin on a wire."""
-        names = []
-        if sender in self.senders:
-            names.append(f"{sender}:{port}")
+    def stamps(self, sender: Entry, port: int, receiver: str) -> list[Stamp]:
+        """Return a function for each branch that begins on a wire."""
+        stamps: list[Stamp] = []
+        if sender["id"] in self.listeners:
+            stamps.append(partial(self._on_event_branch, sender))
+        if sender["id"] in self.senders:
+            stamps.append(partial(on_branch, name=f"{sender['id']}:{port}"))
         if receiver in self.receivers:
-            names.append(receiver)
-        return names
+            stamps.append(partial(on_branch, name=receiver))
+        return stamps
+
+    def _on_event_branch(self, listener: Entry, msg: Message) -> Message:
+        try:
+            source = str(msg[_EVENT_PROPERTIES[listener["type"]]]["source"]["id"])
+        except (KeyError, TypeError):  # a user has sent this message to the node
+            source = ""
+        if source in self.listeners[listener["id"]]:
+            return msg
+        return on_branch(msg, f"{listener['id']}:{source}")
+
+    def switched(self, switch: str, msgs: list[Any]) -> list[Any]:
+        """Return what a *switch* sends on each output, with IDs if the message forks there."""
+        ports = self.switches.get(switch, ())
+        taken = [port for port, msg in enumerate(msgs) if port in ports and isinstance(msg, dict)]
+        copies = list(msgs)
+        if len(taken) > 1:
+            for port in taken:
+                copies[port] = on_branch(msgs[port], f"{switch}:{port}")
+        return copies
 
     def entry(self) -> Entry:
         """Return the hidden entry. It is a disabled comment, which older workers ignore."""
-        ids = [sorted(self.receivers), sorted(self.senders), sorted(self.inside)]
-        return {"id": FORKS_ENTRY, "type": "comment", "d": True, "wires": [], "forks": ids}
+        return {
+            "id": FORKS_ENTRY,
+            "type": "comment",
+            "d": True,
+            "wires": [],
+            "forks": [sorted(self.receivers), sorted(self.senders), sorted(self.inside)],
+            "switches": {id: sorted(ports) for id, ports in self.switches.items()},
+            "listeners": {id: sorted(retried) for id, retried in self.listeners.items()},
+        }
+
+    @classmethod
+    def from_entry(cls, entry: Entry) -> Forks:
+        receivers, senders, inside = (set(ids) for ids in entry["forks"])
+        switches = {id: set(ports) for id, ports in entry["switches"].items()}
+        listeners = {id: set(retried) for id, retried in entry["listeners"].items()}
+        return cls(receivers, senders, inside, switches, listeners)
 
 
 def on_branch(msg: Message, name: str) -> Message:
@@ -70,36 +119,113 @@ def find_forks(nodes: Mapping[str, Entry], starts: Collection[str] = ()) -> Fork
         nodes: The entries by ID, with subflows and links expanded.
         starts: The nodes that get copies of one message when a batch starts.
     """
-    forks = Forks(*map(set, nodes.get(FORKS_ENTRY, {}).get("forks", ())))
-    targets = {id: [target for _, target in wires_of(entry)] for id, entry in nodes.items()}
-    senders: dict[str, set[str]] = defaultdict(set)
-    for id, entry in nodes.items():
-        called = entry.get("links") if entry["type"] == "link call" else None
-        for target in (*targets[id], *map(str, called or ())):
-            senders[target].add(id)
-
-    def add_forks_before(last: str, writer: str) -> None:
-        upstream = set(reachable([last], senders.__getitem__))
-        for id in upstream:
-            ways = [target for target in targets[id] if target in upstream]
-            direct_wires = targets[id].count(writer) if id == last else 0
-            if len(ways) + direct_wires > 1:
-                # In Node.js, a link is not a wire, so its branch begins after the link in node.
-                is_link = nodes[id]["type"] == "link out"
-                (forks.senders if is_link else forks.receivers).update(ways)
-            if len(set(ways)) < len(ways) or direct_wires > 1:  # several outputs, one receiver
-                forks.senders.add(id)
-        # These copies are made without a wire.
-        roots = {id for id in upstream if not senders[id]}
-        if len(roots) > 1:
-            forks.senders.update(id for id in roots if nodes[id]["type"] == "complete")
-        if len(started := roots.intersection(starts)) > 1:
-            forks.senders.update(started)
-        firsts = upstream & (forks.receivers | forks.senders)
-        forks.inside.update(reachable(firsts, lambda id: upstream.intersection(targets[id])))
-
+    forks = Forks.from_entry(nodes[FORKS_ENTRY]) if FORKS_ENTRY in nodes else Forks()
+    search = _Search(nodes, starts, forks)
     for id, entry in nodes.items():
         if entry.get("exactly_once"):
-            for sender in sorted(senders[id]):  # the node itself tells its senders apart
-                add_forks_before(sender, id)
-    return forks if forks.inside else None
+            for sender in sorted(search.senders[id]):  # the node itself tells its senders apart
+                search.add_before(sender, writer=id)
+    return forks if forks != Forks() else None
+
+
+class _Search:
+    """Adds to ``forks`` the forks whose branches meet again."""
+
+    def __init__(self, nodes: Mapping[str, Entry], starts: Collection[str], forks: Forks) -> None:
+        self._nodes, self._starts, self._forks = nodes, starts, forks
+        self._searched: set[tuple[str, str]] = set()
+        self._searched_calls: set[str] = set()
+        self._targets: dict[str, list[str]] = defaultdict(list)
+        self._listeners_of: dict[str, list[str]] = defaultdict(list)
+        self.senders: dict[str, set[str]] = defaultdict(set)
+        for id, entry in nodes.items():
+            self._targets[id] = [target for _, target in wires_of(entry)]
+            for target in (*self._targets[id], *_called(entry)):
+                self.senders[target].add(id)
+            for source in self._watched_by(id):
+                self._listeners_of[source].append(id)
+
+    def add_before(self, last: str, writer: str = "") -> None:
+        """Add the forks whose copies all reach one node."""
+        if (last, writer) not in self._searched:
+            self._searched.add((last, writer))
+            self._add_within(set(reachable([last], self.senders.__getitem__)), (last, writer))
+
+    def _add_within(self, upstream: set[str], last_wire: tuple[str, str] | None = None) -> None:
+        forks = self._forks
+        for id in sorted(upstream):
+            entry = self._nodes[id]
+            wires = [
+                (n, to) for n, to in wires_of(entry) if to in upstream or (id, to) == last_wire
+            ]
+            if entry["type"] == "switch":
+                ports = {port for port, _ in wires}
+                if len(ports) > 1:
+                    forks.switches.setdefault(id, set()).update(ports)
+                for port in ports:
+                    self._add_wires(id, [to for n, to in wires if n == port], upstream)
+            else:
+                self._add_wires(id, [to for _, to in wires], upstream)
+            if entry["type"] == "link call" and wires:
+                self._add_subroutine(id)
+        # These copies are made without a wire.
+        roots = {id for id in upstream if not self.senders[id] & upstream}
+        for id in sorted(roots):
+            if self._nodes[id]["type"] in _EVENT_PROPERTIES:
+                self._add_listener(id, is_merged=len(roots) > 1)
+        if len(started := roots.intersection(self._starts)) > 1:
+            forks.senders.update(started)
+        firsts = upstream & (forks.receivers | forks.senders)
+        forks.inside.update(reachable(firsts, lambda id: upstream.intersection(self._targets[id])))
+
+    def _add_wires(self, id: str, targets: list[str], upstream: set[str]) -> None:
+        """Add the wires of a node, each of which may get a copy of one message."""
+        if len(targets) > 1:
+            # In Node.js, a link is not a wire, so its branch begins after the link in node.
+            is_link = self._nodes[id]["type"] == "link out"
+            firsts = self._forks.senders if is_link else self._forks.receivers
+            firsts.update(upstream.intersection(targets))
+        if len(set(targets)) < len(targets):  # several outputs, one receiver
+            self._forks.senders.add(id)
+
+    def _add_subroutine(self, call: str) -> None:
+        """Add the forks whose copies all return to a *link call* node."""
+        if call in self._searched_calls:
+            return
+        self._searched_calls.add(call)
+        firsts = _called(self._nodes[call])
+        if self._nodes[call].get("linkType") == "dynamic":
+            firsts = [id for id, entry in self._nodes.items() if entry["type"] == "link in"]
+        reached = reachable(firsts, lambda id: self._targets[id] + self._listeners_of[id])
+        body = self._nodes.keys() & reached
+        ends = [id for id in body if returns(self._nodes[id])]
+        self._add_within(set(reachable(ends, lambda id: self.senders[id] & body)))
+
+    def _add_listener(self, id: str, *, is_merged: bool) -> None:
+        watched = self._watched_by(id)
+        if not is_merged and len(watched) == 1:
+            return
+        retried = self._forks.listeners.setdefault(id, set())
+        if self._nodes[id]["type"] == "catch":
+            retried.update(reachable([id], self._following))
+        if is_merged:
+            for source in sorted(watched - retried):  # two copies may fail at the same node
+                self.add_before(source)
+
+    def _following(self, id: str) -> list[str]:
+        return self._targets[id] + _called(self._nodes.get(id, {}))
+
+    def _watched_by(self, id: str) -> set[str]:
+        """Return the nodes that a *catch* or *complete* node may report on."""
+        entry = self._nodes[id]
+        if entry["type"] not in _EVENT_PROPERTIES:
+            return set()
+        if isinstance(scope := entry.get("scope"), list):
+            return self._nodes.keys() & map(str, scope)
+        return {other for other, each in self._nodes.items() if each.get("z") == entry.get("z")}
+
+
+def _called(entry: Mapping[str, Any]) -> list[str]:
+    """Return the fixed target of a *link call* node, as a list."""
+    links = entry.get("links") if entry.get("type") == "link call" else None
+    return [links] if isinstance(links, str) else [str(id) for id in links or ()]

@@ -8,7 +8,7 @@ from scripted_nodes import core, on_tab
 
 from vgd_kernel import Flow
 from vgd_kernel.features.deployments.partitions import cut
-from vgd_kernel.model.document.forks import FORKS_ENTRY, find_forks
+from vgd_kernel.model.document.forks import FORKS_ENTRY, Forks, find_forks
 from vgd_kernel.toolkit.distribution.placement import Placement
 from vgd_kernel.toolkit.runtime.buffering import derived_id
 
@@ -93,7 +93,39 @@ LINKS = [
     *(core(id, "link in", "merge", links=["link"]) for id in "ab"),
 ]
 COUNT_TO_3 = "msg['payload'] += 1\nreturn msg if msg['payload'] <= 3 else None"
+FAIL = {"code": "raise ValueError"}
+CATCH = core("catch", "catch", "merge")
+SUBROUTINE = [
+    core("in", "link in", "a", "b"),
+    step("a", "back"),
+    step("b", "back"),
+    core("back", "link out", mode="return", wires=[]),
+]
+CALL = core("go", "link call", "merge", links=["in"])
 FORKS = {
+    "catch": [step("go", "a", "merge"), core("a", "python", **FAIL), CATCH | {"scope": ["a"]}],
+    "two failures": [step("go", "a", "b"), *(core(id, "python", **FAIL) for id in "ab"), CATCH],
+    "two failures in Node.js": [
+        step("go", "a", "b"),
+        *(core(id, "function", func="throw new Error('no')") for id in "ab"),
+        CATCH,
+        ISLAND,
+    ],
+    "two failures of one node": [
+        step("go", "a", "b"),
+        step("a", "b"),
+        core("b", "python", **FAIL),
+        CATCH,
+        step("other", "merge"),
+    ],
+    "subroutine": [CALL, *SUBROUTINE],
+    "subroutine in Node.js": [CALL, *SUBROUTINE, ISLAND],
+    "dynamic call": [
+        core("go", "python", "call", code="return msg | {'target': 'in'}"),
+        core("call", "link call", "merge", linkType="dynamic"),
+        *SUBROUTINE,
+    ],
+    "outputs in Node.js": [core("go", "switch", wires=[["merge"], ["merge"]], **BOTH), ISLAND],
     "shortcut": [step("go", "a", "merge"), step("a", "merge")],
     "outputs": [core("go", "switch", wires=[["merge"], ["merge"]], **BOTH)],
     "links": LINKS,
@@ -138,3 +170,32 @@ def test_partitions_know_the_forks_only_if_a_node_needs_them(tmp_path, is_on):
         nodes = {entry["id"]: entry for entry in part.entries}
         assert (FORKS_ENTRY in nodes) == is_on
         assert getattr(find_forks(nodes), "receivers", None) == ({"a", "b"} if is_on else None)
+
+
+def assert_an_order_keeps_its_id(folder, *entries):
+    with Flow("once", on_tab(*entries, step("merge", "store"), store(folder))).run() as run:
+        for payload in (1, 2):
+            run.send("go", {"_msgid": "order 7", "payload": payload})
+            assert run.wait(60)
+    released_id = derived_id("store", "merge", "order 7") + derived_id("order 7", "merge", "store")
+    assert rows(folder) == [(1,)]
+    assert [row[0] for row in rows(folder, "vgd_message_ids")] == [released_id]
+
+
+@pytest.mark.parametrize("checkall", ["true", "false"])
+def test_a_message_that_takes_one_branch_of_a_switch_keeps_its_id(tmp_path, checkall):
+    rules = [{"t": "eq", "v": "1", "vt": "num"}, {"t": "else"}, {"t": "nnull"}]
+    fields = {"property": "payload", "rules": rules, "checkall": checkall, "outputs": 3}
+    switch = core("go", "switch", wires=[["a"], ["b"], ["log"]], **fields)
+    assert_an_order_keeps_its_id(tmp_path, switch, *DIAMOND[1:], step("log"))
+
+
+def test_a_retry_through_a_catch_node_keeps_its_id(tmp_path):
+    code = "assert 'error' in msg or msg['payload'] == 2\nreturn msg"
+    work = core("work", "python", "merge", code=code)
+    assert_an_order_keeps_its_id(tmp_path, step("go", "work"), work, core("catch", "catch", "work"))
+
+
+def test_a_partition_reads_every_kind_of_fork():
+    forks = Forks({"a"}, {"b"}, {"a", "b"}, {"switch": {0, 2}}, {"catch": {"a"}})
+    assert find_forks({FORKS_ENTRY: forks.entry()}) == forks
