@@ -67,6 +67,9 @@ async def test_store_and_worker_of_the_previous_release_work_and_an_older_worker
         assert whole_lines(written) == ["2", "4", "6"]
         versions = {each["name"]: each["version"] for each in service.workers()["workers"]}
         assert versions["old"] == PREVIOUS
+        for _ in range(2):  # the old worker ignores the request for changes only
+            snapshot = await server.collector.collect()
+            assert snapshot.total("vgd_node_messages_total", node="double") == 3
 
         refusal = "The server rejected this worker: Worker ancient runs VisualGridDev 0.1.0"
         logs = sorted(tmp_path.glob("process-*.log"))

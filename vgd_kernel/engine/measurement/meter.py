@@ -67,6 +67,23 @@ class Meter:
         if id in self._components.nodes:
             self._components.reports.count(self._components.nodes[id], amounts)
 
+    @property
+    def since_deploy_s(self) -> float:
+        return self._components.clock.now() - self._marked_s
+
+    def fingerprint(self) -> object:
+        """Return a cheap value that stays equal only while `read` changes in nothing but age."""
+        if self._scheduler.pending:
+            return object()
+        values: list[object] = [self._marked_s, self._scheduler.busy_s, self._dropped()]
+        for load in self._components.limits.loads().values():
+            values += load.in_flight, load.limit.limit
+        for id, node in self._components.nodes.items():
+            samples = node.samples or _NO_SAMPLES
+            values += id, self._label(node), node.plan.wires, node.extra, node.sent, node.errors
+            values += samples.times.total, *samples.totals.items()
+        return values
+
     def read(
         self, bounds_s: Sequence[float], *, since_deploy: bool = False, fed: Collection[str] = ()
     ) -> dict[str, Any]:

@@ -11,6 +11,7 @@ from importlib.metadata import version
 from typing import TYPE_CHECKING, Any, Self
 
 from vgd_kernel.features.deployments.channel import Channel
+from vgd_kernel.features.deployments.deltas import decode
 from vgd_kernel.features.deployments.errors import WorkerBusyError, WorkerRefusedError
 from vgd_kernel.features.deployments.heartbeat import is_running, watch_heartbeat
 from vgd_kernel.features.deployments.uplink.heartbeat_intervals import METERED, PACES
@@ -54,6 +55,9 @@ _INTERACTIVE = frozenset({"ask", "send", "status"})
 """Requests that a user waits for."""
 
 _ORDERS = frozenset({"send", "start", "stop", "watch", "wire"})
+
+_DELTA_ENCODED = frozenset({"beat", "measure"})
+"""Requests for which a worker sends only the replicas that have changed."""
 
 ATTENTIVE_S = 10.0
 """For this long after one of the `_ORDERS`, a device is polled as often as other workers."""
@@ -110,6 +114,7 @@ class Link:
         self._ordered = asyncio.Event()
         self._has_immediate = asyncio.Event()  # there is an immediate request
         self._reports: dict[str, asyncio.Future[Any]] = {}
+        self._known: dict[str, dict[str, Any]] = {}  # the last of each of the `_DELTA_ENCODED`
         self._turns: dict[str, float] = {}  # when each periodic request is due
 
     @classmethod
@@ -278,6 +283,14 @@ class Link:
             WorkerLostError: It went away, or did not answer in time.
             VgdError: What the worker raised.
         """
+        if op not in _DELTA_ENCODED:
+            return await self._request(op, fields)
+        known = self._known.get(op, {})
+        answer = await self._request(op, fields | {"known": known.get("number", 0)})
+        report = self._known[op] = decode(answer, known)
+        return report
+
+    async def _request(self, op: str, fields: dict[str, Any]) -> Any:
         if self.is_lost:
             raise self._lost_error()
         id = self._pending.next_number()

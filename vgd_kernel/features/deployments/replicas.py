@@ -10,7 +10,6 @@ replica number, from `FIRST_DEVICE` on, for the life of the deployment.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
@@ -77,7 +76,7 @@ def copy_id(deployment: str, partition: str, replica: int) -> str:
 
 
 def deployment_of(copy: str) -> str:
-    return re.split("[#/]", copy, maxsplit=1)[0]
+    return copy.partition("#")[0].partition("/")[0]
 
 
 def partition_of(copy: str) -> str:

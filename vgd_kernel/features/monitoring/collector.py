@@ -192,7 +192,9 @@ class ClusterSamples:
         for id, run in reading["copies"].items():
             copy = controller.machine.copy(id)
             if copy is not None and copy.address == card.address:  # else it is about to stop there
-                samples += self._of_replica(id, run)
+                # an older worker reports the age among the counters
+                age_s = reading["ages"][id] if "ages" in reading else run["counted_s"]
+                samples += self._of_replica(id, run, age_s)
         for id, before, last in reading.pop("ended", ()):  # a metered link repeats its answers
             labels = {"flow": deployment_of(id), "copy": ""}  # not its successor's
             known = {it.key: it.value for it in run_samples(labels, before)} if before else {}
@@ -203,12 +205,13 @@ class ClusterSamples:
             )
         return samples
 
-    def _of_replica(self, id: str, run: Json) -> list[Sample]:
+    def _of_replica(self, id: str, run: Json, age_s: float) -> list[Sample]:
         """Return a replica's samples, reusing the last round's if only its age has changed."""
         before, samples = self._known.get(id, ({}, []))
-        if before | {"counted_s": run["counted_s"]} == run:
-            samples[0] = samples[0]._replace(value=run["counted_s"])
+        age = {"counted_s": age_s}
+        if run is before or run | age == before | age:
+            samples[0] = samples[0]._replace(value=age_s)
         else:
-            samples = list(run_samples(copy_labels(id, run["revision"]), run))
+            samples = list(run_samples(copy_labels(id, run["revision"]), run | age))
             self._known[id] = run, samples
         return samples

@@ -18,6 +18,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.channel import BatchingChannel, Channel
+from vgd_kernel.features.deployments.deltas import DeltaEncoder
 from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, Lease, lease_s
 from vgd_kernel.features.deployments.packages import NpmPackages
 from vgd_kernel.features.deployments.state_sync import from_rows
@@ -116,6 +117,7 @@ class Endpoint:
         self._free: list[str] = []
         self._packages = NpmPackages()
         self._vitals = ProcessMeter()
+        self._beats, self._readings = DeltaEncoder(), DeltaEncoder()
         self._states: dict[str, tuple[int, dict[StateKey, bytes]]] = {}  # sent ahead of a start
         self._tasks = TaskSet("endpoint")
         self._channels: set[Channel] = set()
@@ -312,14 +314,15 @@ class Endpoint:
                 self._lease_holder = channel
                 self._leaders.hear(channel)
                 self.busy_limit_s = request.get("busy_limit_s")
-                return self._beat(request["since"], request["free"])
+                beat = self._beat(request["since"], request["free"])
+                return self._beats.encode(beat, request.get("known"))
             case "leader":
                 term, schedulers = request["term"], request["schedulers"]
                 if self.uplink is not None:
                     self.uplink.learn_addresses(request.get("join_addresses", ()))
                 return self._leaders.greet(channel, term, schedulers, stays=self.card.embedded)
             case "measure":
-                return read_worker(self._host, is_for_server=True)
+                return self._measure(request.get("known"))
             case "outboxes":
                 await await_delivery(lambda: waiting_messages(request["of"]), request["limit_s"])
                 return self.outboxes()
@@ -398,6 +401,15 @@ class Endpoint:
             "faults": self._host.faults(),
             "clock": boot_clock(),
         }
+
+    def _measure(self, known: int | None) -> Json:
+        """Return the metrics. The replicas' ``ages`` are separate, because they always change."""
+        reading = read_worker(self._host, is_for_server=True)
+        if known is None:  # an older server
+            return reading
+        copies = {id: dict(run) for id, run in reading["copies"].items()}
+        ages = {id: run.pop("counted_s") for id, run in copies.items()}
+        return self._readings.encode(reading | {"copies": copies, "ages": ages}, known)
 
     def _trusted(self) -> Identity:
         if self._identity is None:

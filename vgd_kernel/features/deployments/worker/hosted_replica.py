@@ -82,6 +82,7 @@ class HostedFlow:
         )
         self.on_end: Callable[[tuple[str, Json | None, Json]], None] = lambda ended: None
         self._reported: Json | None = None
+        self._reported_inputs: object = None  # what that reading was computed from
         self._is_held = False
         self._failing: FailingNodes | None = None
         self._watchers: dict[object, PushFrame] = {}
@@ -201,10 +202,15 @@ class HostedFlow:
     def measure(self, *, is_reported: bool) -> Json:
         """Return its counters since the last deployment, and its revision."""
         fed = [id for crossing in self.order.wiring["in"] for id in crossing["targets"]]
-        reading = self.run.meter.read(LATENCY_BOUNDS_S, since_deploy=True, fed=fed)
-        reading["revision"] = self.order.revision
+        meter = self.run.meter
+        inputs = meter.fingerprint(), fed, self.order.revision
+        if self._reported is not None and inputs == self._reported_inputs:
+            reading = self._reported | {"counted_s": meter.since_deploy_s}
+        else:
+            reading = meter.read(LATENCY_BOUNDS_S, since_deploy=True, fed=fed)
+            reading["revision"] = self.order.revision
         if is_reported:
-            self._reported = reading
+            self._reported, self._reported_inputs = reading, inputs
         return reading
 
     def _end_counters(self, *, is_reset: bool = True) -> None:
