@@ -232,8 +232,8 @@ class Devices:
     async def observe(self, snapshot: Snapshot) -> None:
         """Update disk usage and backlog from a metrics snapshot, and store the changes."""
         readings: defaultdict[str, dict[str, float]] = defaultdict(dict)
-        for sample in snapshot.samples:
-            if sample.name in (_DISK, _DISK_LIMIT, _OUTBOX):
+        for metric in (_DISK, _DISK_LIMIT, _OUTBOX):
+            for sample in snapshot.select(metric):
                 readings[sample.labels["worker"]][sample.name] = sample.value
         on_wires = self._controller.backlogs.waiting_by_worker()
         for name in readings.keys() & self._links.keys():

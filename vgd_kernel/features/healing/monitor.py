@@ -76,9 +76,11 @@ class Monitor:
     async def observe(self, snapshot: Snapshot, unwell: Collection[str]) -> Observation:
         """Return the readings. Replicas of ``unwell`` deployments are always queried."""
         machine = self._deployments.controller.machine
+        suspects = {*unwell, *_with_errors_or_queues(snapshot)}
         copies = [
             copy.id
             for item in machine.items.values()
+            if item.name in suspects
             for copy in item.wanted()
             if copy.phase == "running"
             and not self._is_metered(copy)
@@ -194,6 +196,13 @@ class Monitor:
             share = (now["uncaught"] - then["uncaught"]) / (now["all"] - then["all"])
             shares[node] = share, now | {"time": report["time"] - now.get("age_s", 0.0)}
         return shares
+
+
+def _with_errors_or_queues(snapshot: Snapshot) -> set[str]:
+    """Return the only flows for which `_suggests_problem` can be true."""
+    samples = [it for it in snapshot.increases if it.name == "vgd_flow_errors_total"]
+    samples += snapshot.select("vgd_flow_queued")
+    return {sample.labels.get("flow", "") for sample in samples if sample.value}
 
 
 def _suggests_problem(snapshot: Snapshot, **labels: str) -> bool:

@@ -99,7 +99,7 @@ class Collector:
             self._collected_s = now_s
             increases = self._differences.increases(samples, elapsed_s) + self.leftovers
             self.leftovers.clear()
-            idle = self._idle.versions(samples, increases)
+            idle = self._idle.versions(self._differences.unchanged, increases)
             snapshot = self.latest = Snapshot(time_s, samples, elapsed_s, increases, idle)
             for subscriber in tuple(self._subscribers):
                 try:

@@ -8,13 +8,15 @@ from __future__ import annotations
 import contextlib
 import shutil
 import socket
+import sys
 import time
 from collections.abc import Iterator, Mapping, Sequence
+from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
-from vgd_kernel.services.telemetry.snapshot import Sample, fixed_labels
+from vgd_kernel.services.telemetry.snapshot import FixedLabels, Sample, fixed_labels
 from vgd_kernel.system.host import CGROUP
 
 if TYPE_CHECKING:
@@ -109,10 +111,16 @@ def run_samples(labels: Mapping[str, str], reading: Json) -> Iterator[Sample]:
             yield from _histogram("vgd_node_latency_seconds", own, node["buckets"], node["sum_s"])
 
 
+@lru_cache(maxsize=2048)
+def _bucket_labels(**labels: str) -> list[FixedLabels]:
+    return [FixedLabels(labels, le=bound) for bound in _BOUNDS]
+
+
 def _histogram(
     name: str, labels: Mapping[str, str], buckets: Sequence[int], sum_s: float
 ) -> Iterator[Sample]:
-    for bound, count in zip(_BOUNDS, buckets, strict=True):
-        yield Sample(f"{name}_bucket", fixed_labels(**labels, le=bound), count)
+    bucket = sys.intern(f"{name}_bucket")  # most samples have such a name, and are grouped by it
+    for own, count in zip(_bucket_labels(**labels), buckets, strict=True):
+        yield Sample(bucket, own, count)
     yield Sample(f"{name}_sum", labels, sum_s)
     yield Sample(f"{name}_count", labels, buckets[-1])

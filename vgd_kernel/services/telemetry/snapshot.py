@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
 from typing import NamedTuple
@@ -79,6 +79,10 @@ class Snapshot:
     def _increases(self) -> _Index:
         return _Index(self.increases)
 
+    @property
+    def by_name(self) -> Mapping[str, Sequence[Sample]]:
+        return self._samples.by_name
+
     def select(self, name: str, /, **labels: str) -> list[Sample]:
         return self._samples.select(name, labels)
 
@@ -113,13 +117,16 @@ class _Index:
     _OWNERS = ("copy", "worker", "flow")
 
     def __init__(self, samples: Iterable[Sample]) -> None:
-        self._samples: defaultdict[str, list[Sample]] = defaultdict(list)
+        by_name: defaultdict[str, list[Sample]] = defaultdict(list)
         for sample in samples:
-            self._samples[sample.name].append(sample)
+            by_name[sample.name].append(sample)
+        self.by_name = dict(by_name)
         self._groups: dict[tuple[str, str], dict[str | None, list[Sample]]] = {}
 
     def select(self, name: str, labels: Mapping[str, str]) -> list[Sample]:
-        candidates = self._samples.get(name, [])
+        candidates = self.by_name.get(name)
+        if candidates is None:
+            return []
         if owner := next(filter(labels.__contains__, self._OWNERS), ""):
             if (groups := self._groups.get((name, owner))) is None:
                 groups = {}
@@ -161,47 +168,76 @@ def quantile(share: float, buckets: Mapping[float, float]) -> float | None:
 
 
 class IdleFlows:
-    """Finds `Snapshot.idle` by comparing the samples of successive snapshots."""
+    """Assigns the versions of `Snapshot.idle`."""
 
     def __init__(self) -> None:
         self._round = 0
-        self._samples: Mapping[str, list[Sample]] = {}
         self._versions: dict[str, int] = {}
 
-    def versions(self, samples: Iterable[Sample], increases: Iterable[Sample]) -> dict[str, int]:
+    def versions(self, unchanged: Iterable[str], increases: Iterable[Sample]) -> dict[str, int]:
         self._round += 1
-        by_flow: defaultdict[str, list[Sample]] = defaultdict(list)
-        for sample in samples:
-            if "flow" in sample.labels and sample.name != "vgd_copy_counted_seconds":
-                by_flow[sample.labels["flow"]].append(sample)
         active = {sample.labels.get("flow") for sample in increases}
         self._versions = {
             flow: self._versions.get(flow, self._round)
-            for flow, own in by_flow.items()
-            if flow not in active and own == self._samples.get(flow)
+            for flow in unchanged
+            if flow and flow not in active
         }
-        self._samples = by_flow
         return self._versions
 
 
+_Replicas = set[tuple[str, str]]
+"""IDs with revisions."""
+
+
 class Differences:
-    """Turns the counters of successive snapshots into increases."""
+    """Turns the counters of successive snapshots into increases, skipping unchanged flows.
+
+    Attributes:
+        unchanged: The flows whose last samples differed only in age from those before.
+            Samples without a flow are under the empty name.
+    """
 
     def __init__(self) -> None:
-        self._last: dict[SeriesKey, float] = {}
+        self.unchanged: set[str] = set()
+        self._samples: Mapping[str, list[Sample]] = {}  # by flow
+        self._last: dict[str, dict[SeriesKey, float]] = {}  # by flow
         self._missing: dict[SeriesKey, tuple[float, float]] = {}  # the value, and when it was seen
         self._starts: dict[tuple[str, str], float] = {}
         self._now_s = 0.0
 
     def increases(self, samples: Sequence[Sample], elapsed_s: float) -> list[Sample]:
         """Return what each counter grew by; ``elapsed_s`` is 0 for the first samples."""
-        restarted, adopted = self._copies(samples, elapsed_s)
-        increases, last, self._last = [], self._last, {}
-        for name, labels, value in samples:
+        ages = []
+        by_flow: defaultdict[str, list[Sample]] = defaultdict(list)
+        for sample in samples:
+            if sample.name == "vgd_copy_counted_seconds":
+                ages.append(sample)
+            else:
+                by_flow[sample.labels.get("flow", "")].append(sample)
+        restarted, adopted = self._copies(ages, elapsed_s)
+        self.unchanged = {flow for flow, own in by_flow.items() if own == self._samples.get(flow)}
+        self._samples = by_flow
+        increases: list[Sample] = []
+        for flow in by_flow:
+            if restarted or flow not in self.unchanged:  # a restart may reach the same counts
+                increases += self._of_flow(flow, restarted, adopted, elapsed_s)
+        for flow in self._last.keys() - by_flow.keys():
+            self._remember(self._last.pop(flow))
+        self._now_s += elapsed_s
+        oldest_s = self._now_s - REMEMBERED_S
+        self._missing = {key: seen for key, seen in self._missing.items() if seen[1] >= oldest_s}
+        return increases
+
+    def _of_flow(
+        self, flow: str, restarted: _Replicas, adopted: _Replicas, elapsed_s: float
+    ) -> Iterator[Sample]:
+        last = self._last.get(flow, {})
+        current = self._last[flow] = {}
+        for name, labels, value in self._samples[flow]:
             if not is_counter(name):
                 continue
             key = name, pairs_of(labels)
-            before, self._last[key] = last.pop(key, None), value
+            before, current[key] = last.pop(key, None), value
             if before == value and not restarted:
                 continue
             if key in self._missing:
@@ -213,27 +249,23 @@ class Differences:
                 is_old = copy in adopted or not elapsed_s or name in _NEVER_FROM_ZERO
                 before = value if is_old else 0.0
             if increase := value - before if value >= before else value:
-                increases.append(Sample(name, labels, increase))
-        self._missing |= {key: (value, self._now_s) for key, value in last.items()}
-        self._now_s += elapsed_s
-        oldest_s = self._now_s - REMEMBERED_S
-        self._missing = {key: seen for key, seen in self._missing.items() if seen[1] >= oldest_s}
-        return increases
+                yield Sample(name, labels, increase)
+        self._remember(last)
 
-    def _copies(
-        self, samples: Sequence[Sample], elapsed_s: float
-    ) -> tuple[set[tuple[str, str]], set[tuple[str, str]]]:
+    def _remember(self, missing: Mapping[SeriesKey, float]) -> None:
+        self._missing |= {key: (value, self._now_s) for key, value in missing.items()}
+
+    def _copies(self, ages: Sequence[Sample], elapsed_s: float) -> tuple[_Replicas, _Replicas]:
         """Return the replicas that just restarted, and new ones that started long ago."""
         restarted, adopted, starts = set(), set(), {}
-        for name, labels, counted_s in samples:
-            if name == "vgd_copy_counted_seconds":
-                copy = labels.get("copy", ""), labels.get("revision", "")
-                starts[copy] = counted_s
-                # one that the last round missed is two rounds old
-                if counted_s < self._starts.get(copy, 1.5 * elapsed_s):
-                    restarted.add(copy)
-                elif copy not in self._starts and counted_s > 3 * elapsed_s + _LATE_S:
-                    adopted.add(copy)
+        for _, labels, counted_s in ages:
+            copy = labels.get("copy", ""), labels.get("revision", "")
+            starts[copy] = counted_s
+            # one that the last round missed is two rounds old
+            if counted_s < self._starts.get(copy, 1.5 * elapsed_s):
+                restarted.add(copy)
+            elif copy not in self._starts and counted_s > 3 * elapsed_s + _LATE_S:
+                adopted.add(copy)
         self._starts = starts
         return restarted, adopted
 

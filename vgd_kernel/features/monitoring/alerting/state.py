@@ -13,6 +13,7 @@ import math
 from collections import deque
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass, field
+from itertools import chain
 from typing import Any
 
 from vgd_kernel.features.monitoring.alerting.alert import Alert, Silence, UnknownAlertError
@@ -88,7 +89,8 @@ class AlertState:
         It changes no alert, so a thread may do it.
         """
         history, evaluation = self._history, Evaluation()
-        history.advance(self.now_s + snapshot.elapsed_s, snapshot.time_s, snapshot.samples)
+        samples = chain.from_iterable(map(snapshot.select, history.names))
+        history.advance(self.now_s + snapshot.elapsed_s, snapshot.time_s, samples)
         evaluation.problems += [_CUT] if history.is_cut else []
         for rule in self.rules:
             try:

@@ -6,14 +6,15 @@ import math
 from array import array
 from bisect import bisect_right
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
-from functools import lru_cache
+from collections.abc import Callable, Iterable, Iterator
+from functools import lru_cache, partial
 
 from vgd_kernel.features.monitoring.promql.functions import (
     AGGREGATIONS,
     OF_VALUE,
     OF_WINDOW,
     OPERATORS,
+    ZERO_IF_CONSTANT,
     Window,
 )
 from vgd_kernel.features.monitoring.promql.syntax import (
@@ -42,6 +43,37 @@ CACHED_SERIES = 32_768
 """Every round matches and groups the labels of the same series."""
 
 
+class Series:
+    """The recent points of one series, oldest first."""
+
+    __slots__ = ("_changed_s", "times", "values")
+
+    def __init__(self) -> None:
+        self.times, self.values = array("d"), array("d")
+        self._changed_s = -math.inf
+
+    def append(self, time_s: float, value: float) -> None:
+        """Add a point, unless there is one for that time."""
+        if self.times:
+            if self.times[-1] >= time_s:
+                return
+            if value != self.values[-1] or math.isinf(value):
+                self._changed_s = time_s
+        self.times.append(time_s)
+        self.values.append(value)
+
+    def drop(self, count: int) -> None:
+        del self.times[:count], self.values[:count]
+
+    def is_constant(self, start_s: float) -> bool:
+        """Return whether it has several points after a time, and has not changed since then."""
+        return len(self.times) > 1 and self._changed_s <= start_s < self.times[-2]
+
+    def window(self, start_s: float, end_s: float) -> Window:
+        first = bisect_right(self.times, start_s)
+        return Window(self.times[first:], self.values[first:], start_s, end_s)
+
+
 class History:
     """The current samples, and only as much of the past as the rules' selectors need.
 
@@ -56,8 +88,13 @@ class History:
         self.is_cut = False
         self._ranges: dict[str, list[Selector]] = {}
         self._current: defaultdict[str, dict[Labels, float]] = defaultdict(dict)
-        self._past: defaultdict[str, dict[Labels, tuple[array[float], array[float]]]]
-        self._past = defaultdict(dict)
+        self._past: defaultdict[str, dict[Labels, Series]] = defaultdict(dict)
+        self._needs_past: dict[str, Callable[[Labels], bool]] = {}
+
+    @property
+    def names(self) -> Iterable[str]:
+        """The names of the samples that the selectors need; others are ignored."""
+        return self._ranges.keys()
 
     def serve(self, selectors: Iterable[Selector]) -> None:
         """Retain the samples that these selectors need from now on."""
@@ -66,6 +103,10 @@ class History:
             ranges = self._ranges.setdefault(selector.name, [])
             if selector.range_s:
                 ranges.append(selector)
+        self._needs_past = {
+            name: lru_cache(CACHED_SERIES)(partial(_any_selects, ranges))
+            for name, ranges in self._ranges.items()
+        }
 
     def advance(self, now_s: float, wall_s: float, samples: Iterable[Sample]) -> None:
         """Take the samples of a later moment; a series that is not among them is stale."""
@@ -73,19 +114,19 @@ class History:
         self._current.clear()
         self.add(samples)
         points = 0
-        for name, series in self._past.items():
+        for name, past in self._past.items():
             longest_s = max((each.range_s for each in self._ranges.get(name, ())), default=0.0)
-            for labels, (times, values) in tuple(series.items()):
-                old = bisect_right(times, now_s - longest_s)
-                del times[:old], values[:old]
-                points += len(times)
-                if not times:
-                    del series[labels]
+            for labels, series in tuple(past.items()):
+                if old := bisect_right(series.times, now_s - longest_s):
+                    series.drop(old)
+                points += len(series.times)
+                if not series.times:
+                    del past[labels]
         if points > MAX_POINTS:
             self.is_cut = True
-            for series in self._past.values():
-                for times, values in series.values():
-                    del times[: len(times) // 4], values[: len(values) // 4]
+            for past in self._past.values():
+                for series in past.values():
+                    series.drop(len(series.times) // 4)
 
     def add(self, samples: Iterable[Sample]) -> None:
         """Add to the current samples, as recording rules do."""
@@ -96,11 +137,10 @@ class History:
             key = pairs_of(labels)
             self._current[name][key] = value
             series = self._past[name].get(key)
-            if series is None and ranges and any(_selects(each, key) for each in ranges):
-                series = self._past[name][key] = array("d"), array("d")
-            if series is not None and (not series[0] or series[0][-1] < self.now_s):
-                series[0].append(self.now_s)
-                series[1].append(value)
+            if series is None and ranges and self._needs_past[name](key):
+                series = self._past[name][key] = Series()
+            if series is not None:
+                series.append(self.now_s, value)
 
     def instant(self, selector: Selector) -> dict[Labels, float]:
         """Return the current values."""
@@ -109,13 +149,16 @@ class History:
             return dict(series)
         return {key: value for key, value in series.items() if _selects(selector, key)}
 
-    def windows(self, selector: Selector) -> Iterator[tuple[Labels, Window]]:
-        """Yield the points in a range, which is open at its start, as in Prometheus 3."""
+    def in_range(self, selector: Selector) -> Iterator[tuple[Labels, Series]]:
+        """Yield the series with points in a range, whose start is open, as in Prometheus 3."""
         start_s = self.now_s - selector.range_s
-        for key, (times, values) in self._past.get(selector.name, {}).items():
-            first = bisect_right(times, start_s)
-            if first < len(times) and _selects(selector, key):
-                yield key, Window(times[first:], values[first:], start_s, self.now_s)
+        for key, series in self._past.get(selector.name, {}).items():
+            if series.times[-1] > start_s and _selects(selector, key):
+                yield key, series
+
+
+def _any_selects(selectors: Iterable[Selector], labels: Labels) -> bool:
+    return any(selector.matches(dict(labels)) for selector in selectors)
 
 
 def _selects(selector: Selector, labels: Labels) -> bool:
@@ -168,11 +211,7 @@ def _call(call: Call, history: History) -> Vector:
     if operand is None:
         return {_UNLABELLED: history.wall_s if function == "time" else numbers[0]}
     if isinstance(operand, Selector) and operand.range_s:
-        windows = history.windows(operand)
-        if function == "absent_over_time":
-            return {} if next(windows, None) else {frozenset(operand.equal): 1.0}
-        values = ((labels, OF_WINDOW[function](window, *numbers)) for labels, window in windows)
-        return {labels: value for labels, value in values if value is not None}
+        return _over_range(function, operand, numbers, history)
     vector = evaluate(operand, history)
     match function:
         case "absent":
@@ -183,6 +222,22 @@ def _call(call: Call, history: History) -> Vector:
         case "histogram_quantile":
             return _quantiles(numbers[0], vector)
     return {labels: OF_VALUE[function](value, *numbers) for labels, value in vector.items()}
+
+
+def _over_range(function: str, operand: Selector, numbers: list[float], history: History) -> Vector:
+    selected = history.in_range(operand)
+    if function == "absent_over_time":
+        return {} if next(selected, None) else {frozenset(operand.equal): 1.0}
+    start_s = history.now_s - operand.range_s
+    vector: Vector = {}
+    for labels, series in selected:
+        if function in ZERO_IF_CONSTANT and series.is_constant(start_s):
+            vector[labels] = 0.0
+            continue
+        value = OF_WINDOW[function](series.window(start_s, history.now_s), *numbers)
+        if value is not None:
+            vector[labels] = value
+    return vector
 
 
 def _quantiles(share: float, vector: Vector) -> Vector:

@@ -56,8 +56,6 @@ def _growth(window: Window, *, is_counter: bool) -> float | None:
     if len(values) < 2:
         return None
     growth = values[-1] - values[0]
-    if growth == 0 and values[1:] == values[:-1]:
-        return 0.0  # the usual case: nothing has happened
     if is_counter and any(map(operator.lt, values[1:], values)):
         growth += sum(before for before, after in pairwise(values) if after < before)
     sampled_s = times[-1] - times[0]
@@ -137,6 +135,9 @@ OF_WINDOW: Mapping[str, Callable[..., float | None]] = {
     **{f"{name}_over_time": _over_time(aggregate) for name, aggregate in AGGREGATIONS.items()},
 }
 """Functions of a range; None leaves the series out."""
+
+ZERO_IF_CONSTANT = frozenset({"rate", "irate", "increase", "delta", "changes", "resets"})
+"""Those that return 0 for two or more points with the same finite value."""
 
 OF_VALUE: Mapping[str, Callable[..., float]] = {
     "abs": abs,

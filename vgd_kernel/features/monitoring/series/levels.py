@@ -96,9 +96,12 @@ def levels_of(snapshot: Snapshot, cache: LevelCache | None = None) -> Iterator[t
         labels = (("flow", flow),)
         for short, value in levels.items():
             yield (FLOW_SERIES[short], labels), value
-    for name, own, value in snapshot.samples:
-        if len(own) == 1 and "worker" in own and not is_counter(name):
-            yield series_key(name, **own), value
+    for name, samples in snapshot.by_name.items():
+        if is_counter(name):
+            continue
+        for _, own, value in samples:
+            if len(own) == 1 and "worker" in own:
+                yield series_key(name, **own), value
     errors: dict[tuple[str, str], float] = defaultdict(float)
     for name, own, value in snapshot.increases:
         if value and name == "vgd_node_errors_total" and snapshot.elapsed_s:
