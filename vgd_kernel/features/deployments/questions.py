@@ -92,5 +92,7 @@ def _counts(run: Run, rows: Mapping[str, Any], crossed: Collection[str]) -> dict
             *within, timed = row["buckets"]
             counts["timed"] = max(counts["timed"], timed)
             for ms, count in zip(SLOW_MS, within, strict=True):
+                if count == timed:  # none is slower than this or any higher bound
+                    break
                 counts[f"slow:{ms:g}"] += timed - count
     return dict(counts)

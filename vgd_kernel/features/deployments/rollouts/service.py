@@ -76,6 +76,8 @@ WRITE_STATE_EVERY_S = 10.0
 WRITE_TIMES_EVERY_S = 60.0
 """A server crash may lose this much uptime data."""
 
+_PLAIN_GOALS = (Goal(),)
+
 logger = logging.getLogger(__name__)
 
 
@@ -261,7 +263,7 @@ class Rollouts:
 
     def _is_due(self, outcome: Outcome) -> bool:
         monitor = self._monitor(outcome.flow)
-        is_plain = monitor.goals_of == outcome.revision and monitor.goals == (Goal(),)
+        is_plain = monitor.goals_of == outcome.revision and monitor.goals == _PLAIN_GOALS
         return time.monotonic() - monitor.looked_s >= (
             PLAIN_EVERY_S if is_plain else HEALTH_EVERY_S
         )

@@ -251,6 +251,8 @@ class RunWires:
 
     def faults(self) -> list[Fault]:
         """Return a fault for each wire whose log takes no messages, or that has lost some."""
+        if not (self._wires or self._losses):
+            return []
         causes = [
             f'Messages on the wire "{id}" {fate}'
             for id, (at_s, fate) in self._losses.items()
