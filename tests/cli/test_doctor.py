@@ -54,6 +54,8 @@ def test_doctor_lists_each_failure_with_its_cause(faulty, tmp_path):
 
 @pytest.mark.integration
 def test_serve_reports_an_extension_that_fails_instead_of_its_address(faulty, tmp_path):
+    # a feature's routes load with their first request, so break a part that loads at the start
+    (tmp_path / "sitecustomize.py").write_text(FAULTS.replace("jobs.routes", "jobs.extension"))
     with Served(tmp_path, environment=faulty) as server:
         assert "[error]" in server.next_line("jobs and deployments did not start")
         assert "error parsing asn1 value" in server.next_line("vgd doctor")

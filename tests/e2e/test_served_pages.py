@@ -249,7 +249,6 @@ def test_a_hub_shows_pages_only_while_they_are_shared(hub, page):
         expect(page.get_by_text("not shared with you (ben)")).to_be_visible()
 
 
-@pytest.mark.shared
 def test_the_canvas_opens_the_page_of_its_run(lab, page):
     code = f"""import os
 os.environ["VGD_HTTP_PORT"] = "{free_port()}"
@@ -267,7 +266,6 @@ flow"""
     picture(page, "open-page")
 
 
-@pytest.mark.shared
 def test_a_form_is_edited_and_tried_on_the_canvas(lab, page):
     code = f"""import os
 os.environ["VGD_HTTP_PORT"] = "{free_port()}"
@@ -329,7 +327,6 @@ def run_sales(page):
     assert download.value.path().read_text() == "<b>South</b>,2"
 
 
-@pytest.mark.shared
 def test_a_job_has_a_form_that_shows_its_report_or_a_plain_error(lab, phone):
     with Client(lab.url, lab.token) as client:
         job = client.create_job(write_sales(lab.root).name)["id"]

@@ -242,7 +242,8 @@ class BaseJob:
         if not record or not record["files"]:
             return []
         # A run lists its files relative to the server's root, or by absolute path outside it.
-        for root in local_roots(server.url):
+        # The root of a server that is known only by its URL, as on a hub, is above the notebook.
+        for root in (*local_roots(server.url), Path.cwd(), *Path.cwd().parents):
             if (root / record["folder"]).is_dir():
                 return [root / file for file in record["files"] if Path(file).match(pattern)]
         raise FlowError(
