@@ -8,6 +8,7 @@ import runpy
 import subprocess
 import sys
 from collections.abc import Iterable
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -137,7 +138,15 @@ def test_the_examples_of_the_reference_run(
     monkeypatch.chdir(tmp_path)
     script = tmp_path / "example.py"
     script.write_text("".join(re.findall(r"^```python\n(.*?)^```", page.read_text(), re.M | re.S)))
-    runpy.run_path(str(script), {"c": Config()})  # JupyterHub provides `c` to its configuration
+    start = Flow.run
+    with ExitStack() as runs:  # a flow that an example leaves running would disturb later tests
+
+        def run(flow, **options):
+            runs.callback(flow.stop)
+            return start(flow, **options)
+
+        monkeypatch.setattr(Flow, "run", run)
+        runpy.run_path(str(script), {"c": Config()})  # JupyterHub provides `c` to its configuration
 
 
 @pytest.mark.integration
