@@ -168,6 +168,8 @@ def test_an_older_stack_keeps_numpy_1_parquet_and_dask(installer, wheel, tmp_pat
     own_code = "import dask.dataframe, pandas; pandas.DataFrame({'a': [1]}).to_parquet()"
     call(programs / "python", "-c", own_code, cwd=tmp_path)
     run_main_job(programs, tmp_path)
+    # Dask now contains it. The unused old package pins Dask, so the test tools would not resolve.
+    call(programs / "pip", "uninstall", "-qy", "dask-expr", cwd=tmp_path)
     run_tests(programs, BROWSER_JOB)
 
 
