@@ -22,9 +22,9 @@ help: ## list the targets
 lab: $(STAMPS)/install ## set everything up and open JupyterLab on the first notebook (PORT=8888 ARGS="--no-browser")
 	@$(BIN)/python tests/tools/free_port.py $(PORT)
 	@export JUPYTER_TOKEN=$${JUPYTER_TOKEN:-$$($(BIN)/python -c "import secrets; print(secrets.token_hex(24))")}; \
-	echo "JupyterLab: http://127.0.0.1:$(PORT)/lab/tree/00_first_flow.ipynb?token=$$JUPYTER_TOKEN (press Ctrl+C to stop)"; \
+	echo "JupyterLab: http://127.0.0.1:$(PORT)/lab/tree/1_start/1_first_flow.ipynb?token=$$JUPYTER_TOKEN (press Ctrl+C to stop)"; \
 	exec $(BIN)/python tests/tools/lab.py --notebook-dir=notebooks --ip=127.0.0.1 --port=$(PORT) --port-retries=0 \
-	  $(ROOT_FLAG) $(ARGS) notebooks/00_first_flow.ipynb
+	  $(ROOT_FLAG) $(ARGS) notebooks/1_start/1_first_flow.ipynb
 
 demo: $(STAMPS)/install ## run the first notebook without a browser and print its results
 	@$(BIN)/python tests/tools/demo.py
@@ -66,7 +66,7 @@ bench: $(STAMPS)/install ## run the benchmarks (ARGS="--only burst --quick")
 docs: $(STAMPS)/install ## build the documentation site into dist/site (ARGS="--as-they-are": notebooks without outputs)
 	$(BIN)/python tests/tools/docs/build.py $(ARGS)
 
-screenshots: $(STAMPS)/install ## regenerate the guide's images in notebooks/images (ARGS="00 04": only these)
+screenshots: $(STAMPS)/install ## regenerate the guide's images in notebooks/images (ARGS="1_start 2_data/3": only these)
 	@$(BIN)/python tests/tools/programs.py integration
 	$(BIN)/python tests/tools/screenshots.py $(ARGS)
 

@@ -20,15 +20,15 @@ def guide(tmp_path_factory):
 
 @pytest.fixture
 def server_environment(guide, monkeypatch):
-    monkeypatch.chdir(guide.folder)
+    monkeypatch.chdir(guide.folder / "1_start")
     monkeypatch.setenv("VGD_SERVER_URL", guide.server.place.url)
     monkeypatch.setenv("VGD_SERVER_TOKEN", guide.server.place.token)
 
 
 def test_the_first_notebook_runs_schedules_and_deploys_flows(guide: Guide) -> None:
-    results = guide.results("00_first_flow")
+    results = guide.results("1_start/1_first_flow")
     revenue: dict[str, float] = {}
-    rows = list(csv.DictReader((NOTEBOOKS / "sales.csv").read_text("utf-8").splitlines()))
+    rows = list(csv.DictReader((NOTEBOOKS / "1_start/sales.csv").read_text("utf-8").splitlines()))
     for row in rows:
         amount = int(row["units"]) * float(row["price"])
         revenue[row["region"]] = revenue.get(row["region"], 0) + amount
@@ -37,15 +37,15 @@ def test_the_first_notebook_runs_schedules_and_deploys_flows(guide: Guide) -> No
     assert (results["deployment"], results["greeting"]) == ("running", "Hello, Ada")
     assert results["report"] == "succeeded"
     assert "morning report" in results["scheduled"]
-    assert list((guide.folder / "runs").glob("*/daily-sales.report.html"))
-    size = guide.begin("00_first_flow").result().output.stat().st_size
+    assert list((guide.folder / "1_start/runs").glob("*/daily-sales.report.html"))
+    size = guide.begin("1_start/1_first_flow").result().output.stat().st_size
     assert size < 600_000, "the notebook holds the state of its widgets"
 
 
 def test_the_flow_that_the_first_notebook_makes_is_the_one_in_the_folder(guide: Guide) -> None:
-    guide.results("00_first_flow")
-    made = (guide.folder / "first.flow.json").read_text("utf-8")
-    assert made == (NOTEBOOKS / "first.flow.json").read_text("utf-8")
+    guide.results("1_start/1_first_flow")
+    made = (guide.folder / "1_start/first.flow.json").read_text("utf-8")
+    assert made == (NOTEBOOKS / "1_start/first.flow.json").read_text("utf-8")
 
 
 @pytest.mark.usefixtures("server_environment")
@@ -55,7 +55,7 @@ def test_a_job_runs_a_flow_and_records_its_result() -> None:
         name="rows"
     )
     run = flow.schedule("0 6 29 2 *").run(timeout_s=PATIENCE_S)
-    orders = len((NOTEBOOKS / "sales.csv").read_text("utf-8").splitlines()) - 1
+    orders = len((NOTEBOOKS / "1_start/sales.csv").read_text("utf-8").splitlines()) - 1
     assert (run["state"], run["results"]) == ("succeeded", {"rows": orders})
 
 

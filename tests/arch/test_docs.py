@@ -102,7 +102,8 @@ def test_every_node_entry_has_its_method_and_parameters(pages: Path) -> None:
 
 def test_the_sidebar_starts_with_installation_and_has_each_page_once() -> None:
     listed = re.findall(r"^notebooks/.*", build.sidebar(()), re.M)
-    files = [*notebooks.guide(), *notebooks.topics(), notebooks.FOLDER / "reference/README.md"]
+    indexes = [notebooks.INDEX, notebooks.FOLDER / "reference/README.md"]
+    files = [*indexes, *notebooks.guide(), *notebooks.topics()]
     assert listed[0] == "notebooks/reference/installation"
     assert sorted(listed) == sorted(f.relative_to(ROOT).with_suffix("").as_posix() for f in files)
 
@@ -117,8 +118,8 @@ def test_a_page_describes_its_diagrams_and_omits_the_warnings_of_the_build() -> 
 
 
 def test_the_pipeline_guide_shows_the_code_of_its_first_step() -> None:
-    guide = reads((notebooks.FOLDER / "24_notebook_workflows.ipynb").read_text("utf-8"), 4)
-    step = reads((notebooks.FOLDER / "pipeline/extract.ipynb").read_text("utf-8"), 4)
+    guide = reads((notebooks.FOLDER / "2_data/5_pipelines.ipynb").read_text("utf-8"), 4)
+    step = reads((notebooks.FOLDER / "2_data/pipeline/extract.ipynb").read_text("utf-8"), 4)
     assert any(step.cells[-1].source in cell.source for cell in guide.cells)
 
 
@@ -161,4 +162,4 @@ def test_the_pages_of_the_site_hold_together(tmp_path: Path) -> None:
     links = re.findall(r"^- \[.+?\]\((.+?)\)", index, re.MULTILINE)
     pages = {link: (tmp_path / "site" / link).read_text("utf-8") for link in links}
     assert {f"notebooks/reference/{page.name}" for page in notebooks.topics()} <= pages.keys()
-    assert "```python\n" in pages["notebooks/00_first_flow.md"]
+    assert "```python\n" in pages["notebooks/1_start/1_first_flow.md"]

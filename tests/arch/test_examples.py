@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import shlex
+import subprocess
 import tomllib
 from pathlib import Path
 
@@ -17,6 +18,8 @@ from vgd_kernel.settings import read_settings
 
 ROOT = Path(__file__).parents[2]
 GUIDE = ROOT / "notebooks"
+NOTEBOOKS = [file for file in guide_files().values() if file.suffix == ".ipynb"]
+TUTORIALS = sorted(f"{file.parent.name}/{file.stem}" for file in GUIDE.glob("[0-9]*/[0-9]*.ipynb"))
 
 KEY = "(?:t|p|pt|tot|v2?t?|fromt)"
 RULE_KEY = re.compile(
@@ -26,14 +29,14 @@ RULE_KEY = re.compile(
     re.M,
 )
 
-FILE_FORMAT = {"notebooks/03_from_node_red.ipynb": r'node_red_export = r""".*?"""'}
+FILE_FORMAT = {"notebooks/6_coming_from/1_node_red.ipynb": r'node_red_export = r""".*?"""'}
 """Passages whose subject is the file format."""
 
 
 def documents() -> dict[str, str]:
     """Return the text of the README and of every notebook and page of the guide."""
     texts = {}
-    for file in [ROOT / "README.md", *GUIDE.glob("*.ipynb"), *GUIDE.rglob("*.md")]:
+    for file in [ROOT / "README.md", *NOTEBOOKS, *GUIDE.rglob("*.md")]:
         text = file.read_text("utf-8")
         if file.suffix == ".ipynb":
             text = "\n".join("".join(cell["source"]) for cell in json.loads(text)["cells"])
@@ -61,14 +64,14 @@ def test_every_link_leads_to_a_file_and_a_heading() -> None:
 
 
 def test_every_notebook_shows_a_small_screenshot_that_make_regenerates() -> None:
-    names = sorted(file.stem for file in GUIDE.glob("[0-9]*.ipynb"))
-    assert [picture.name for picture in PICTURES] == names
-    assert sorted(file.stem for file in GUIDE.glob("images/*.png")) == [*names, "report_flow"]
+    assert [picture.name for picture in PICTURES] == TUTORIALS
+    images = ["report_flow", *(picture.image for picture in PICTURES)]
+    assert sorted(file.stem for file in GUIDE.glob("images/*.png")) == sorted(images)
     texts = documents()
     for picture in PICTURES:
-        assert f"](images/{picture.name}.png)" in texts[f"notebooks/{picture.name}.ipynb"]
+        assert f"](../images/{picture.image}.png)" in texts[f"notebooks/{picture.name}.ipynb"]
         assert picture.until in texts[f"notebooks/{picture.notebook or picture.name}.ipynb"]
-        assert (GUIDE / f"images/{picture.name}.png").stat().st_size < 100_000
+        assert (GUIDE / f"images/{picture.image}.png").stat().st_size < 100_000
 
 
 def test_every_picture_in_a_notebook_has_a_frame_and_a_caption() -> None:
@@ -78,7 +81,7 @@ def test_every_picture_in_a_notebook_has_a_frame_and_a_caption() -> None:
         r"<figcaption><b>(?:Screenshot|Animation):</b> .+</figcaption>\n</figure>$(?!\n.)",
         re.M,
     )
-    for file in GUIDE.glob("*.ipynb"):
+    for file in NOTEBOOKS:
         for cell in json.loads(file.read_text("utf-8"))["cells"]:
             if cell["cell_type"] == "markdown":
                 rest = figure.sub("", "".join(cell["source"]))
@@ -87,16 +90,24 @@ def test_every_picture_in_a_notebook_has_a_frame_and_a_caption() -> None:
 
 def test_the_first_pages_show_the_small_animation_that_make_records() -> None:
     texts = documents()
-    for name in ("README.md", "notebooks/00_first_flow.ipynb", "notebooks/01_the_canvas.ipynb"):
+    for name in (
+        "README.md",
+        "notebooks/1_start/1_first_flow.ipynb",
+        "notebooks/1_start/2_canvas.ipynb",
+    ):
         assert f"images/{ANIMATION}.gif)" in texts[name]
     assert (GUIDE / f"images/{ANIMATION}.gif").stat().st_size < 300_000
 
 
-@pytest.mark.parametrize("name", ["README.md", "notebooks/00_first_flow.ipynb"])
-def test_the_table_of_contents_lists_every_notebook_and_the_reference(name: str) -> None:
-    table = documents()[name].partition("| Reader |")[2].partition("\n\n")[0]
-    pages = {"reference/README.md", *(file.name for file in GUIDE.glob("[0-9]*.ipynb"))}
-    assert [page for page in pages - {Path(name).name} if f"{page})" not in table] == []
+def test_the_index_lists_every_notebook_by_its_title_in_the_order_of_the_files() -> None:
+    texts = documents()
+    entries = re.findall(r"^\d\. \[(.+?)\]\((.+?)\.ipynb\)", texts["notebooks/index.ipynb"], re.M)
+    assert [name for _, name in entries] == TUTORIALS
+    for title, name in entries:
+        assert texts[f"notebooks/{name}.ipynb"].startswith(f"# {title}\n")
+    assert "](reference/README.md)" in texts["notebooks/index.ipynb"]
+    assert "](notebooks/index.ipynb)" in texts["README.md"]
+    assert "](../index.ipynb)" in texts["notebooks/1_start/1_first_flow.ipynb"]
 
 
 def test_vgd_accepts_the_arguments_of_every_command_in_a_code_block() -> None:
@@ -148,7 +159,7 @@ def test_rule_keys_are_recognized_in_every_notation(example: str, is_abbreviated
     assert bool(RULE_KEY.search(example)) is is_abbreviated
 
 
-def test_a_user_s_copy_of_the_guide_has_every_notebook():
-    notebooks = {file for file in GUIDE.glob("*/*.ipynb") if not file.parent.name.startswith(".")}
-    assert GUIDE / "pipeline/extract.ipynb" in notebooks
-    assert notebooks | {*GUIDE.glob("*.ipynb")} <= {*guide_files().values()}
+def test_a_user_s_copy_of_the_guide_has_every_file():
+    tracked = subprocess.check_output(["git", "ls-files"], cwd=GUIDE, text=True).splitlines()
+    assert "2_data/pipeline/extract.ipynb" in tracked
+    assert set(tracked) <= guide_files().keys()

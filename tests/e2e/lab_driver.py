@@ -118,7 +118,7 @@ def make_lab(folder: Path, *, collaborative: bool, whole: bool = False) -> Lab:
     ARTIFACTS.mkdir(exist_ok=True)
     root = folder / "work"
     root.mkdir(parents=True)
-    for file in ("00_first_flow.ipynb", "sales.csv"):
+    for file in ("1_start/1_first_flow.ipynb", "1_start/sales.csv"):
         shutil.copy(NOTEBOOKS / file, root)
     environment = {
         **os.environ,

@@ -1,4 +1,4 @@
-"""Notebooks 00, 01 and 04 work for a reader who follows each instruction of their prose."""
+"""The first tutorials work for a reader who follows each instruction of their prose."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def open_schedule_form(tutorial: Tutorial, editor: Locator) -> None:
     jobs.get_by_test_id("job-cancel").click()
 
 
-# 00: Your first flow
+# Your first flow
 
 
 def change_the_filter(tutorial: Tutorial) -> None:
@@ -145,7 +145,7 @@ def open_and_schedule_the_report(tutorial: Tutorial) -> None:
 
 
 def test_the_first_notebook(lab: Lab, page: Page) -> None:
-    tutorial = Tutorial(page, lab, "00_first_flow", "sales.csv")
+    tutorial = Tutorial(page, lab, "1_start/1_first_flow", "1_start/sales.csv")
     change_the_filter(tutorial)
     add_a_node_by_completion(tutorial)
     open_and_schedule_the_report(tutorial)
@@ -158,7 +158,7 @@ def test_the_first_notebook(lab: Lab, page: Page) -> None:
     expect(tutorial.output(tutorial.position)).to_contain_text("greeting = 'Hello, Ada'")
 
 
-# 01: Edit a flow on the canvas
+# Edit a flow on the canvas
 
 
 def add_and_connect_nodes(tutorial: Tutorial) -> None:
@@ -293,7 +293,7 @@ def compare_restore_and_share(tutorial: Tutorial) -> None:
 
 
 def test_the_canvas_notebook(lab: Lab, page: Page) -> None:
-    tutorial = Tutorial(page, lab, "01_the_canvas", "sales.csv", "report.ipynb")
+    tutorial = Tutorial(page, lab, "1_start/2_canvas", "1_start/sales.csv", "2_data/report.ipynb")
     add_and_connect_nodes(tutorial)
     try_the_other_ways_to_edit(tutorial)
     send_and_inspect_messages(tutorial)
@@ -304,7 +304,7 @@ def test_the_canvas_notebook(lab: Lab, page: Page) -> None:
     expect(tutorial.output(2)).to_contain_text("'big tips'")
 
 
-# 04: Turn a CSV file into a daily report
+# Turn a CSV file into a daily report
 
 DINNER_BILLS = {"Fri": "235.96", "Sat": "1778.4", "Sun": "1627.16", "Thur": "18.78"}
 
@@ -406,7 +406,7 @@ def open_the_reports(tutorial: Tutorial) -> None:
 
 
 def test_the_report_notebook(lab: Lab, page: Page) -> None:
-    tutorial = Tutorial(page, lab, "04_data_and_plots")
+    tutorial = Tutorial(page, lab, "2_data/1_reports")
     build_with_the_mouse(tutorial)
     run_with_a_function(tutorial)
     open_the_reports(tutorial)

@@ -55,7 +55,7 @@ def test_a_page_and_ordinary_files_do_not_load_the_platform(page, tmp_path, end)
         ) as api:
             data = {"type": "file", "format": "text", "content": "[1, 2]"}
             api.put("data.json", json=data).raise_for_status()
-            api.patch("00_first_flow.ipynb", json={"path": "notes.ipynb"}).raise_for_status()
+            api.patch("1_first_flow.ipynb", json={"path": "notes.ipynb"}).raise_for_status()
             api.patch("old.flow.json", json={"path": "new.flow.json"}).raise_for_status()
         assert heavy_modules(lab) == []
         assert revisions.paths() == (str(lab.root / "new.flow.json"),)

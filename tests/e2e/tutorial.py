@@ -39,15 +39,16 @@ class Tutorial:
     """
 
     def __init__(self, page: Page, lab: Lab, name: str, *data_files: str) -> None:
-        self.page, self.name = page, f"{name}.ipynb"
-        self.folder = lab.root / name
+        notebook = NOTEBOOKS / f"{name}.ipynb"
+        self.page, self.name = page, notebook.name
+        self.folder = lab.root / notebook.stem
         self.position = -1
         self.folder.mkdir()
-        for file in (self.name, *data_files):
+        for file in (notebook, *data_files):
             shutil.copy(NOTEBOOKS / file, self.folder)
-        (self.folder / "images").symlink_to(NOTEBOOKS / "images")
+        shutil.copytree(NOTEBOOKS / "images", lab.root / "images", dirs_exist_ok=True)
         tidy(page, lab)
-        open_lab(page, lab, f"{name}/{self.name}")
+        open_lab(page, lab, f"{self.folder.name}/{self.name}")
         wait_for_kernel(page)
 
     def says(self, *phrases: str) -> None:

@@ -58,6 +58,7 @@ def built(constraints: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     call(
         sources / "binder/postBuild",
         cwd=sources, programs=programs, PIP_CONSTRAINT=str(constraints),
+        JUPYTERLAB_WORKSPACES_DIR=str(tmp_path_factory.mktemp("workspaces")),
     )  # fmt: skip
     return programs
 
@@ -79,7 +80,7 @@ def test_the_first_flow_opens_in_what_the_recipe_builds(built: Path, tmp_path: P
             ).new_page(viewport={"width": 1400, "height": 950})
 
             # 2. The first notebook opens; its kernel runs, and the canvas stands in the output.
-            open_lab(page, lab, "00_first_flow.ipynb")
+            open_lab(page, lab, "1_first_flow.ipynb")
             wait_for_kernel(page)
             run_cell(page, 0)
             canvas = page.get_by_test_id("flow-editor").first

@@ -16,7 +16,9 @@ from jupyter_client import AsyncKernelClient
 from ports import KERNEL_PORTS, free_port
 from servers import TOKEN, Jupyter
 
-NOTEBOOKS = sorted(file.name for file in ROOT.glob("notebooks/[0-9]*.ipynb"))
+NOTEBOOKS = sorted(
+    f"{file.parent.name}/{file.name}" for file in ROOT.glob("notebooks/[0-9]*/[0-9]*.ipynb")
+)
 MEMORY_LIMIT_MB = 2000
 CELL_TIMEOUT_S = 300
 PREINSTALLED = (
@@ -50,7 +52,8 @@ def image(checkout, tmp_path_factory):
     (folder / "conda-meta/history").write_text("\n", "utf-8")
     recipe = ("-f", "binder/environment.yml")
     call("micromamba", "env", "update", "-yq", "-p", folder, *recipe, cwd=checkout)
-    call(checkout / "binder/postBuild", cwd=checkout, programs=folder / "bin")
+    workspaces = {"JUPYTERLAB_WORKSPACES_DIR": str(folder.with_name("workspaces"))}
+    call(checkout / "binder/postBuild", cwd=checkout, programs=folder / "bin", **workspaces)
     call(folder / "bin/pip", "check", cwd=folder)
     for program in ("jupyterhub-singleuser", "jupyter-notebook"):  # a BinderHub may start either
         call(folder / "bin" / program, "--version", cwd=folder)

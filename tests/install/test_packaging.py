@@ -51,7 +51,7 @@ def test_pip_install_gives_extensions_kernelspec_widget_and_guide(
     guide = "from vgd_kernel.services.guide import guide_files; print(*guide_files(), sep='\\n')"
     brought = call(installed / "python", "-c", guide, cwd=tmp_path).splitlines()
     assert brought == [*guide_files()]
-    assert {"sales.csv", "images/00_first_flow.png", "reference/canvas.md"} <= {*brought}
+    assert {"1_start/sales.csv", "images/first_flow.png", "reference/canvas.md"} <= {*brought}
     call(UV, "pip", "check", "--python", installed / "python", cwd=tmp_path)
 
 

@@ -14,7 +14,11 @@ from pathlib import Path
 import psutil
 from hub_driver import ROOT
 
-GUIDES = ("09_run_a_hub.ipynb", "17_work_together.ipynb", "18_for_administrators.ipynb")
+GUIDES = (
+    "5_administration/1_hub.ipynb",
+    "5_administration/2_sharing.ipynb",
+    "5_administration/3_go_live.ipynb",
+)
 
 
 def commands_by_heading() -> dict[str, str]:

@@ -89,7 +89,7 @@ def test_the_spaces_of_a_hub_compute_on_clusters_of_their_owners(processes, tmp_
     text = text.replace("environment={", 'environment={"VGD_WORKERS": "1",')
     text = text.replace("8815", str(public)).replace('["dask-', f'["{BIN}/dask-')
     (tmp_path / "with_gateway.py").write_text(text)
-    gateway = (ROOT / "notebooks/hub/dask_gateway_config.py").read_text()
+    gateway = (ROOT / "notebooks/5_administration/hub/dask_gateway_config.py").read_text()
     gateway = gateway.replace("8815", str(public)).replace("8816", str(own))
     (tmp_path / "dask_gateway_config.py").write_text(gateway)
     hub = Hub(tmp_path, processes, tmp_path / "with_gateway.py")

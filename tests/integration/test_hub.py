@@ -192,7 +192,9 @@ def ada_finds_the_guide_and_her_work_outlasts_her_server(month: Month, ada: Pers
     with ada.own_server() as own:
         assert "@visualgriddev/labextension" in ada.open("/user/ada/lab")
         guide = httpx.get(f"{own.url}vgd/api/guide", headers=who, timeout=120).json()
-        assert {"00_first_flow.ipynb", "hub/jupyterhub_config.py"} <= guide["files"].keys()
+        assert {"1_start/1_first_flow.ipynb", "5_administration/hub/jupyterhub_config.py"} <= guide[
+            "files"
+        ].keys()
         own.save_flow("count.flow.json", FLOW)
         job = own.create_job("count.flow.json")
         own.deploy("mine", FLOW)  # its canvas sees it through both servers

@@ -26,35 +26,36 @@ def guide(tmp_path_factory):
 
 
 def test_all_notebooks_of_the_guide_are_run(guide: Guide) -> None:
-    assert PARAMETERS.keys() == {file.stem for file in NOTEBOOKS.glob("[0-9]*.ipynb")}
-    others = [name for name in PARAMETERS if name != "00_first_flow"]  # see test_main_job.py
+    files = NOTEBOOKS.glob("[0-9]*/[0-9]*.ipynb")
+    assert PARAMETERS.keys() == {f"{file.parent.name}/{file.stem}" for file in files}
+    others = [name for name in PARAMETERS if name != "1_start/1_first_flow"]  # see test_main_job.py
     runs = {name: guide.begin(name) for name in others}
     wait(runs.values())
-    for name in ("17_work_together", "18_for_administrators"):  # the others have their own tests
-        runs[name].result()
+    for name in ("5_administration/2_sharing", "5_administration/3_go_live"):
+        runs[name].result()  # the others have their own tests
     sizes = [run.result().output.stat().st_size for run in runs.values() if not run.exception()]
     assert max(sizes) < 600_000, "a notebook holds the state of its widgets"
 
 
 def test_what_is_changed_on_the_canvas_can_be_taken_back(guide: Guide) -> None:
-    assert guide.results("01_the_canvas") == {"generous": 39, "usual": 205, "restored": True}
+    assert guide.results("1_start/2_canvas") == {"generous": 39, "usual": 205, "restored": True}
 
 
 def test_messages_are_sorted_split_joined_and_remembered(guide: Guide) -> None:
-    results = guide.results("02_nodes_and_messages")
+    results = guide.results("3_automation/1_routing")
     assert (results["long_lives"], results["richest"]) == ([5, 83], "Norway")
     assert len(results["continents"]) == 5
 
 
 def test_a_table_is_labeled_and_two_prompts_are_compared(guide: Guide) -> None:
-    results = guide.results("28_label_a_table")
+    results = guide.results("4_ai/1_labeling")
     assert (results["labeled"], results["accuracy"]) == (6, [0.33, 0.5])
     assert 0 < results["costs"][0] < results["costs"][1]
     assert results["types"] == ["Int64", "boolean"]
 
 
 def test_a_modbus_device_raises_an_alarm_on_the_page_of_an_edge_worker(guide: Guide) -> None:
-    assert guide.results("29_a_live_page") == {
+    assert guide.results("3_automation/4_modbus") == {
         "changes": ["Normal", "**Alarm:** the oven is above 200 °C."],
         "worker": "line-1",
         "tiles": ["number", "figure", "alarm"],
@@ -62,28 +63,28 @@ def test_a_modbus_device_raises_an_alarm_on_the_page_of_an_edge_worker(guide: Gu
 
 
 def test_a_flow_of_node_red_answers_requests(guide: Guide) -> None:
-    results = guide.results("03_from_node_red")
+    results = guide.results("6_coming_from/1_node_red")
     assert results == {"best": "2019-12-30", "answered": 200, "missing": 404}
 
 
 def test_a_csv_becomes_a_job_whose_runs_keep_their_pages(guide: Guide) -> None:
-    results = guide.results("04_data_and_plots")
+    results = guide.results("2_data/1_reports")
     assert results == {"states": ["succeeded"] * 2, "has_monday": [False, True]}
 
 
 def test_a_deployment_goes_on_when_its_worker_is_killed(guide: Guide) -> None:
-    results = guide.results("05_on_workers")
+    results = guide.results("3_automation/2_deploy")
     assert results == {"districts": 50, "rush_after_the_kill": True, "state": "running"}
 
 
 def test_jobs_and_workflows_run_notebooks(guide: Guide) -> None:
-    results = guide.results("24_notebook_workflows")
+    results = guide.results("2_data/5_pipelines")
     assert results["states"] == ["succeeded"] * 3
     assert results["summary"] == "AAPL grew the most, and MSFT varied the least."
 
 
 def test_a_failed_job_is_retried_and_sends_its_report(guide: Guide) -> None:
-    results = guide.results("06_schedules_and_workflows")
+    results = guide.results("2_data/2_jobs")
     assert results["failure"] == ["failed", "revenue", "$3.20"]
     assert results["retry"] == ["succeeded", "reused"]
     assert results["revenue"] == [67.5, 22.4, 45.9]
@@ -94,31 +95,31 @@ def test_a_failed_job_is_retried_and_sends_its_report(guide: Guide) -> None:
 
 
 def test_flows_are_held_recorded_tested_and_restored(guide: Guide) -> None:
-    results = guide.results("07_debug_and_test")
+    results = guide.results("1_start/3_debug")
     assert (results["generous"], results["held"], results["changed"]) == (9, 7, 1)
     assert results["differs"] == ["count", "thank", "usual"]
     assert results["restored"] is True
 
 
 def test_nodes_are_made_of_functions_and_classes(guide: Guide) -> None:
-    results = guide.results("08_write_a_node")
+    results = guide.results("1_start/4_extend")
     assert results["correct"] > 140
     assert results["milestones"] == ["number 3", "number 6"]
 
 
 def test_the_roles_of_a_hub_are_those_of_the_platform(guide: Guide) -> None:
-    assert guide.results("09_run_a_hub")["roles"].keys() == ROLES.keys()
+    assert guide.results("5_administration/1_hub")["roles"].keys() == ROLES.keys()
 
 
 def test_manuals_are_indexed_asked_and_evaluated(guide: Guide) -> None:
-    results = guide.results("10_ask_documents")
+    results = guide.results("4_ai/2_rag")
     assert (results["embedded_again"], results["source"]) == (1, "bcrypt.rst")
     assert results["mrr"]["hybrid"] >= results["mrr"]["vectors"] > 0.5
     assert min(results["whole"][score] for score in ("recall", "cited", "with_sources")) > 0.8
 
 
 def test_without_a_model_the_notebook_of_the_agent_still_survives_a_kill(guide: Guide) -> None:
-    results = guide.results("11_an_agent_that_asks")
+    results = guide.results("4_ai/3_agent")
     assert (results["survived"], results["reports"]) == (
         True,
         ["16 degrees", "Mild in Paris today."],
@@ -126,31 +127,31 @@ def test_without_a_model_the_notebook_of_the_agent_still_survives_a_kill(guide: 
 
 
 def test_an_offered_flow_answers_by_every_protocol(guide: Guide) -> None:
-    results = guide.results("12_flows_that_others_call")
+    results = guide.results("4_ai/4_publish")
     assert (results["prices"], results["refused"]) == ([{"euros": 10.4}] * 3, [401, 400])
     assert results["booked"] == "A teapot goes to Bergen, booked by ada"
 
 
 def test_a_bad_canary_is_rolled_back_and_the_good_revision_promoted(guide: Guide) -> None:
-    results = guide.results("14_keep_it_healthy")
+    results = guide.results("3_automation/3_rollouts")
     assert results["verdicts"] == ["not judged", "rolled back", "not judged"]
     assert (results["change_failure_rate"], results["stage"]) == (0.5, "shop.production")
     assert results["rehearsal"] == "rehearsed"
 
 
 def test_numbers_are_committed_the_mesh_is_drawn_and_a_table_is_summed(guide: Guide) -> None:
-    results = guide.results("13_the_mesh")
+    results = guide.results("3_automation/6_mesh")
     assert (results["numbers"], results["total"]) == ([1, 2, 3, 4], [{"boxes": 42}])
     assert results["roles"] == ["server", "worker"]
 
 
 def test_pods_come_with_a_rush_and_go_after_it(guide: Guide) -> None:
-    pods = guide.results("19_kubernetes_and_images")["pods"]
+    pods = guide.results("5_administration/4_k8s")["pods"]
     assert pods == {"before": 1, "rush": 22, "after": 1}
 
 
 def test_a_model_drifts_and_is_replaced_while_it_is_served(guide: Guide) -> None:
-    results = guide.results("16_train_and_serve_a_model")
+    results = guide.results("4_ai/5_models")
     accuracy = results["accuracy"]
     assert (results["drifted"], results["second_of_ten"]) == (["bill"], 2)
     assert min(accuracy["fresh"], accuracy["retrained"]) > 0.85 > 0.7 > accuracy["stale"]
@@ -158,7 +159,7 @@ def test_a_model_drifts_and_is_replaced_while_it_is_served(guide: Guide) -> None
 
 
 def test_code_is_stopped_at_its_limit_and_the_flow_keeps_running(guide: Guide) -> None:
-    assert guide.results("26_run_untrusted_code") == {
+    assert guide.results("3_automation/7_sandbox") == {
         "stopped": ["sandbox-cpu"],
         "sums": [45, 4950],
         "level": "High",
@@ -166,16 +167,16 @@ def test_code_is_stopped_at_its_limit_and_the_flow_keeps_running(guide: Guide) -
 
 
 def test_rows_are_inserted_and_summed_with_sql(guide: Guide) -> None:
-    assert guide.results("25_query_with_sql") == {"totals": {"bolt": 1.25, "pump": 1290}}
+    assert guide.results("2_data/3_sql") == {"totals": {"bolt": 1.25, "pump": 1290}}
 
 
 def test_a_daily_load_catches_up_after_an_outage(guide: Guide) -> None:
-    results = guide.results("27_daily_loads")
+    results = guide.results("2_data/4_api_load")
     assert results == {"outage": ["failed", True], "amounts": [999, 40, 62.5]}
 
 
 def test_sensor_data_is_watched_buffered_and_stored(guide: Guide) -> None:
-    assert guide.results("15_code_sql_and_the_edge") == {
+    assert guide.results("3_automation/5_sensors") == {
         "hits": [False, True],
         "delivered": ["0", "1", "2"],
         "stock": [{"part": "bolt", "count": 38}],
@@ -185,14 +186,14 @@ def test_sensor_data_is_watched_buffered_and_stored(guide: Guide) -> None:
 
 
 def test_the_webhook_for_n8n_users_takes_both_branches(guide: Guide) -> None:
-    assert guide.results("20_from_n8n")["replies"] == [
+    assert guide.results("6_coming_from/2_n8n")["replies"] == [
         [200, {"id": 1, "status": "accepted"}],
         [202, {"id": 2, "status": "review"}],
     ]
 
 
 def test_the_workflow_for_airflow_users_is_scheduled_and_exported(guide: Guide) -> None:
-    results = guide.results("21_from_airflow")
+    results = guide.results("6_coming_from/3_airflow")
     days = ("03-27", "03-28", "03-31", "04-01")
     assert results["due_times"] == [f"2025-{day}T06:00:00+00:00" for day in days]
     compile(results["dag"], "dag.py", "exec")
@@ -200,11 +201,11 @@ def test_the_workflow_for_airflow_users_is_scheduled_and_exported(guide: Guide) 
 
 
 def test_the_tables_for_knime_users_are_joined_and_grouped(guide: Guide) -> None:
-    assert guide.results("22_from_knime") == {"revenue": {"North": 650, "South": 320}}
+    assert guide.results("6_coming_from/4_knime") == {"revenue": {"North": 650, "South": 320}}
 
 
 def test_troubleshooting_finds_the_error_and_the_input_that_caused_it(guide: Guide) -> None:
-    results = guide.results("23_troubleshooting")
+    results = guide.results("1_start/5_problems")
     (error,) = results["errors"]
     assert ("JSON" in error, results["bad_input"]) == (True, '{"celsius": 21,}')
 

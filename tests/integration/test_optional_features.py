@@ -166,7 +166,7 @@ def test_the_first_notebook_imports_only_the_features_that_it_uses(tmp_path, mon
     (tmp_path / "sitecustomize.py").write_text(RECORDER)
     monkeypatch.setenv("PYTHONPATH", str(tmp_path))
     with running_guide(tmp_path / "guide") as guide:
-        guide.results("00_first_flow")
+        guide.results("1_start/1_first_flow")
     imports = recorded_imports(tmp_path)
     for process, command in COMMANDS.items():
         files = [file for command_line, file in imports if command in command_line]

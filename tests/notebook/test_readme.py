@@ -24,7 +24,7 @@ PIPELINE, WEBHOOK = re.findall(r"```python\n(.*?)```", README, re.S)
 def test_the_pipeline_writes_a_report_and_returns_its_table(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    shutil.copy(guide_files()["sales.csv"], tmp_path)
+    shutil.copy(guide_files()["1_start/sales.csv"], tmp_path)
     monkeypatch.chdir(tmp_path)
     expected: Counter[str] = Counter()
     for row in csv.DictReader(Path("sales.csv").read_text("utf-8").splitlines()):

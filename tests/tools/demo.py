@@ -26,7 +26,7 @@ ROOT = Path(__file__).parents[2]
 
 def main() -> int:
     """Run the notebook and print what came of it."""
-    notebook = ROOT / "notebooks" / "00_first_flow.ipynb"
+    notebook = ROOT / "notebooks" / "1_start/1_first_flow.ipynb"
     print(f"Running {notebook.relative_to(ROOT)} with papermill…", flush=True)
     begun = time.monotonic()
     try:

@@ -25,42 +25,51 @@ from vgd_kernel.settings import whole_environment
 
 NOTEBOOKS = Path(__file__).parents[2] / "notebooks"
 PARAMETERS: dict[str, dict[str, Any]] = {
-    "00_first_flow": {},
-    "01_the_canvas": {},
-    "02_nodes_and_messages": {"years": [1952, 2007]},
-    "03_from_node_red": {},
-    "04_data_and_plots": {},
-    "05_on_workers": {"districts": 50},
-    "06_schedules_and_workflows": {},
-    "07_debug_and_test": {"meals": 16},
-    "08_write_a_node": {},
-    "09_run_a_hub": {},
-    "10_ask_documents": {"answered": 3},
-    "11_an_agent_that_asks": {},
-    "12_flows_that_others_call": {},
-    "13_the_mesh": {"invoices": 4},
-    "14_keep_it_healthy": {},
-    "16_train_and_serve_a_model": {},
-    "15_code_sql_and_the_edge": {},
-    "17_work_together": {},
-    "18_for_administrators": {},
-    "19_kubernetes_and_images": {},
-    "20_from_n8n": {},
-    "21_from_airflow": {},
-    "22_from_knime": {},
-    "23_troubleshooting": {},
-    "24_notebook_workflows": {"weeks": 20},
-    "25_query_with_sql": {},
-    "26_run_untrusted_code": {},
-    "27_daily_loads": {},
-    "28_label_a_table": {},
-    "29_a_live_page": {},
+    "1_start/1_first_flow": {},
+    "1_start/2_canvas": {},
+    "1_start/3_debug": {"meals": 16},
+    "1_start/4_extend": {},
+    "1_start/5_problems": {},
+    "2_data/1_reports": {},
+    "2_data/2_jobs": {},
+    "2_data/3_sql": {},
+    "2_data/4_api_load": {},
+    "2_data/5_pipelines": {"weeks": 20},
+    "3_automation/1_routing": {"years": [1952, 2007]},
+    "3_automation/2_deploy": {"districts": 50},
+    "3_automation/3_rollouts": {},
+    "3_automation/4_modbus": {},
+    "3_automation/5_sensors": {},
+    "3_automation/6_mesh": {"invoices": 4},
+    "3_automation/7_sandbox": {},
+    "4_ai/1_labeling": {},
+    "4_ai/2_rag": {"answered": 3},
+    "4_ai/3_agent": {},
+    "4_ai/4_publish": {},
+    "4_ai/5_models": {},
+    "5_administration/1_hub": {},
+    "5_administration/2_sharing": {},
+    "5_administration/3_go_live": {},
+    "5_administration/4_k8s": {},
+    "6_coming_from/1_node_red": {},
+    "6_coming_from/2_n8n": {},
+    "6_coming_from/3_airflow": {},
+    "6_coming_from/4_knime": {},
 }
 SERVED = (
-    "00_first_flow", "04_data_and_plots", "05_on_workers", "06_schedules_and_workflows",
-    "11_an_agent_that_asks", "13_the_mesh", "14_keep_it_healthy", "17_work_together",
-    "21_from_airflow", "24_notebook_workflows", "27_daily_loads", "29_a_live_page",
-)  # fmt: skip
+    "1_start/1_first_flow",
+    "2_data/1_reports",
+    "2_data/2_jobs",
+    "2_data/4_api_load",
+    "2_data/5_pipelines",
+    "3_automation/2_deploy",
+    "3_automation/3_rollouts",
+    "3_automation/4_modbus",
+    "3_automation/6_mesh",
+    "4_ai/3_agent",
+    "5_administration/2_sharing",
+    "6_coming_from/3_airflow",
+)
 """Those that talk to the server. They take turns: some kill a worker, or list all jobs."""
 
 LIMIT_S = 400
@@ -94,7 +103,7 @@ class Guide:
     """Runs each notebook once, two side by side; one that fails takes no other with it.
 
     Attributes:
-        folder: Where the notebooks run.
+        folder: The copy of the guide. Each notebook runs in its own subfolder.
         server: The server of that folder, with two Dask workers.
         mailbox: The emails that they have sent.
     """
@@ -127,19 +136,23 @@ class Guide:
         return self.begin(name).result().results
 
     async def _run(self, name: str) -> Outcome:
-        work, server = self._work / name, self.server.place
+        work, server = self._work / Path(name).name, self.server.place
         own = {"VGD_STATE_DIR": str(work / "state"), "JUPYTER_RUNTIME_DIR": str(work / "ran")}
         if name in SERVED:
             own |= {"VGD_SERVER_URL": server.url, "VGD_SERVER_TOKEN": server.token}
-        port = {"port": free_port()} if name in ("03_from_node_red", "20_from_n8n") else {}
+        port = (
+            {"port": free_port()}
+            if name in ("6_coming_from/1_node_red", "6_coming_from/2_n8n")
+            else {}
+        )
         parameters = PARAMETERS[name] | port
-        if name == "06_schedules_and_workflows":
+        if name == "2_data/2_jobs":
             chat = f"mailto://127.0.0.1:{self.mailbox.port}?from=vgd@plant.example&to=chat@plant.example"
             parameters |= {"email_to": "team@plant.example", "webhook_url": chat}
-        if name == "29_a_live_page":
+        if name == "3_automation/4_modbus":
             own["VGD_HTTP_PORT"] = str(free_port())  # of the worker that it starts
             parameters |= {"port": free_port()}
-        if name == "28_label_a_table":
+        if name == "4_ai/1_labeling":
             parameters |= {"model_url": self._model.url}
         async with asyncio.timeout(LIMIT_S):
             return await Runner(FLOW_COMMAND, whole_environment() | server_variables() | own).run(

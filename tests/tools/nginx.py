@@ -13,7 +13,7 @@ import programs
 from processes import listens
 from waiting import wait_until
 
-GUIDE = Path(__file__).parents[2] / "notebooks/18_for_administrators.ipynb"
+GUIDE = Path(__file__).parents[2] / "notebooks/5_administration/3_go_live.ipynb"
 
 CONFIG = """
 daemon off;

@@ -2,7 +2,7 @@
 
 Each row of `PICTURES` runs a notebook up to a cell, arranges the interface and saves an image.
 `capture_report_flow` and `record_animation` make the README's images. Arguments select images by
-the start of their names: ``make screenshots ARGS="00 04 cell"``.
+the start of their notebook's path or their name: ``make screenshots ARGS="1_start 2_data/3 cell"``.
 """
 
 from __future__ import annotations
@@ -216,7 +216,7 @@ class Picture:
     """One image of the guide.
 
     Attributes:
-        name: Name of the image, and of the notebook that shows it.
+        name: Path of the notebook that shows it, without the suffix.
         until: Text in the last code cell to run; no notebook is opened if it is empty.
         scene: What to capture after that cell.
         notebook: The notebook to run, if it is another one.
@@ -227,45 +227,52 @@ class Picture:
     scene: Scene = canvas
     notebook: str = ""
 
+    @property
+    def image(self) -> str:
+        """The name of the image, which is that of its notebook without the number."""
+        return Path(self.name).name.partition("_")[2]
+
 
 PICTURES = (
-    Picture("00_first_flow", "flow.run(wait=True)", first_cell),
-    Picture("01_the_canvas", "flow.run()", data_panel("tip share", palette=True)),
-    Picture("02_nodes_and_messages", "import msg", form("add GDP")),
-    Picture("03_from_node_red", "flow.run()", data_panel("best week")),
-    Picture("04_data_and_plots", ".report(", form("dinners", whole_flow=False)),
-    Picture("05_on_workers", "deployment.frame(", side_bar("cluster")),
-    Picture("06_schedules_and_workflows", "daily.run()", failed_node),
-    Picture("07_debug_and_test", "flow.run()", data_panel("count", "both")),
-    Picture("08_write_a_node", "@vgd.node", form("classify")),
-    Picture("09_run_a_hub", scene=launcher),
-    Picture("10_ask_documents", "ask.chat()", chat),
-    Picture("11_an_agent_that_asks", "deployment.questions("),
-    Picture("12_flows_that_others_call", "offer.token("),
+    Picture("1_start/1_first_flow", "flow.run(wait=True)", first_cell),
+    Picture("1_start/2_canvas", "flow.run()", data_panel("tip share", palette=True)),
+    Picture("1_start/3_debug", "flow.run()", data_panel("count", "both")),
+    Picture("1_start/4_extend", "@vgd.node", form("classify")),
+    Picture("1_start/5_problems", "flow.run()", data_panel("parse", "errors")),
+    Picture("2_data/1_reports", ".report(", form("dinners", whole_flow=False)),
+    Picture("2_data/2_jobs", "daily.run()", failed_node),
+    Picture("2_data/3_sql", "repairs.call(", form("totals", whole_flow=False)),
+    Picture("2_data/4_api_load", "job.run()", side_bar("jobs")),
+    Picture("2_data/5_pipelines", "monday.run()", side_bar("jobs")),
+    Picture("3_automation/1_routing", "import msg", form("add GDP")),
+    Picture("3_automation/2_deploy", "deployment.frame(", side_bar("cluster")),
+    Picture("3_automation/3_rollouts", ".follow()", flow_details("shop")),
+    Picture("3_automation/4_modbus", "changes = ", live_page),
+    Picture("3_automation/5_sensors", "monitor.run()", data_panel("unusual", "in")),
     Picture(
-        "13_the_mesh", "flow.deploy(", view("mesh", "[data-testid='mesh-stage'] :text('invoices')")
+        "3_automation/6_mesh",
+        "flow.deploy(",
+        view("mesh", "[data-testid='mesh-stage'] :text('invoices')"),
     ),
-    Picture("14_keep_it_healthy", ".follow()", flow_details("shop")),
-    Picture("15_code_sql_and_the_edge", "monitor.run()", data_panel("unusual", "in")),
-    Picture("16_train_and_serve_a_model", "flow.run()", data_panel("predict churn", "both")),
-    Picture("17_work_together", "job.run()", report, "04_data_and_plots"),
+    Picture("3_automation/7_sandbox", "sandboxed.run()", data_panel("add up", "errors")),
+    Picture("4_ai/1_labeling", "tickets.classify(", form("label")),
+    Picture("4_ai/2_rag", "ask.chat()", chat),
+    Picture("4_ai/3_agent", "deployment.questions("),
+    Picture("4_ai/4_publish", "offer.token("),
+    Picture("4_ai/5_models", "flow.run()", data_panel("predict churn", "both")),
+    Picture("5_administration/1_hub", scene=launcher),
+    Picture("5_administration/2_sharing", "job.run()", report, "2_data/1_reports"),
     Picture(
-        "18_for_administrators",
+        "5_administration/3_go_live",
         ".promote(",
         view("operations", "[data-testid='flow-shop.production']"),
-        "14_keep_it_healthy",
+        "3_automation/3_rollouts",
     ),
-    Picture("19_kubernetes_and_images", "px.line(", last_output),
-    Picture("20_from_n8n", "flow.run()"),
-    Picture("21_from_airflow", "flow.schedule(", side_bar("jobs")),
-    Picture("22_from_knime", "flow.run()", data_panel("by region")),
-    Picture("23_troubleshooting", "flow.run()", data_panel("parse", "errors")),
-    Picture("24_notebook_workflows", "monday.run()", side_bar("jobs")),
-    Picture("25_query_with_sql", "repairs.call(", form("totals", whole_flow=False)),
-    Picture("26_run_untrusted_code", "sandboxed.run()", data_panel("add up", "errors")),
-    Picture("27_daily_loads", "job.run()", side_bar("jobs")),
-    Picture("28_label_a_table", "tickets.classify(", form("label")),
-    Picture("29_a_live_page", "changes = ", live_page),
+    Picture("5_administration/4_k8s", "px.line(", last_output),
+    Picture("6_coming_from/1_node_red", "flow.run()", data_panel("best week")),
+    Picture("6_coming_from/2_n8n", "flow.run()"),
+    Picture("6_coming_from/3_airflow", "flow.schedule(", side_bar("jobs")),
+    Picture("6_coming_from/4_knime", "flow.run()", data_panel("by region")),
 )
 
 
@@ -305,7 +312,7 @@ def capture(page: Page, lab: Lab, picture: Picture) -> None:
     else:
         open_lab(page, lab)
         page.evaluate("window.jupyterapp.shell.collapseLeft()")
-    save(picture.scene(page), picture.name)
+    save(picture.scene(page), picture.image)
 
 
 def save(element: Locator, name: str) -> None:
@@ -459,7 +466,7 @@ def main(prefixes: list[str]) -> int:
         lab = make_lab(Path(folder), collaborative=False)
         lab.environment |= {"VGD_WORKERS": "2", "VGD_HTTP_PORT": str(free_port())}
         for name, file in guide_files().items():
-            (lab.root / name).parent.mkdir(exist_ok=True)
+            (lab.root / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(file, lab.root / name)
         flags = [*CHROMIUM_FLAGS, "--disable-lcd-text"]
         browser = playwright.chromium.launch(executable_path=browser_path(), args=flags)
@@ -474,7 +481,7 @@ def main(prefixes: list[str]) -> int:
                     tasks[name](page, lab)
                 except Exception:  # noqa: BLE001 - the other images are still wanted
                     traceback.print_exc()
-                    page.screenshot(path=ARTIFACTS / f"failed-{name}.png")
+                    page.screenshot(path=ARTIFACTS / f"failed-{Path(name).name}.png")
                     failed.append(name)
                 reset(page, lab)
         finally:

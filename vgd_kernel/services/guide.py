@@ -5,11 +5,12 @@ from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
 
-FIRST = "00_first_flow.ipynb"
+FIRST = "1_start/1_first_flow.ipynb"
 
 _KINDS = (
-    "*.ipynb", "*.flow.json", "*.csv", "*.xlsx", "hub/*.py", "pipeline/*.ipynb",
-    "images/*.png", "images/*.gif", "reference/*.md", "shop_api.py",
+    "index.ipynb", "[0-9]_*/*.ipynb", "images/*.png", "images/*.gif", "reference/*.md",
+    "1_start/sales.csv", "1_start/first.flow.json", "2_data/shop_api.py", "2_data/pipeline/*.ipynb",
+    "5_administration/hub/*.py",
 )  # fmt: skip
 
 
@@ -23,8 +24,8 @@ def guide_folder() -> Path:
     if (in_checkout / FIRST).is_file():
         return in_checkout
     for file in files("visualgriddev") or ():
-        if file.name == FIRST and (path := Path(str(file.locate()))).is_file():
-            return path.resolve().parent
+        if file.match(FIRST) and (path := Path(str(file.locate()))).is_file():
+            return path.resolve().parents[1]
     raise PlatformError(
         "The guide (share/visualgriddev/guide) is missing from this installation. Reinstall the "
         "visualgriddev package."

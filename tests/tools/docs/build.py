@@ -51,16 +51,17 @@ def linked_pages(text: str) -> list[str]:
 
 
 def sidebar(generated: Iterable[str]) -> str:
-    """Return the tables of contents, in the order of the README and of the reference's index."""
-    table = (ROOT / "README.md").read_text("utf-8").partition("| Reader | Pages |")[2]
-    rows = re.findall(r"^\| (\w[^|]*) \| (.*) \|$", table, re.MULTILINE)
-    sections = {reader: linked_pages(links) for reader, links in rows}
+    """Return the tables of contents, in the order of the guide's and the reference's indexes."""
+    entry_pages = ("reference/installation", "index", "reference/README")
+    sections = {"Documentation": [f"notebooks/{name}" for name in entry_pages]}
+    for group in notebooks.index_text().split("\n## ")[1:]:
+        caption, _, links = group.partition("\n")
+        sections[caption] = [f"notebooks/{name}" for name in linked_pages(links)]
     index = (notebooks.FOLDER / "reference/README.md").read_text("utf-8")
     topics = linked_pages(index)
     sections["Reference"] = [f"notebooks/reference/{name}" for name in topics]
     sections["Nodes and APIs"] = [name.removesuffix(".md") for name in generated]
-    contributor = sections.pop("Contributor")
-    sections["Project"] = [*contributor, *(name.removesuffix(".md") for name in TEXTS)]
+    sections["Project"] = [name.removesuffix(".md") for name in TEXTS]
     contents, listed = "", set[str]()
     for caption, pages in sections.items():
         entries = "\n".join(page for page in dict.fromkeys(pages) if page not in listed)

@@ -21,6 +21,7 @@ from ports import free_port
 
 ROOT = Path(__file__).parents[3]
 FOLDER = ROOT / "notebooks"
+INDEX = FOLDER / "index.ipynb"
 FIGURE = "application/vnd.plotly.v1+json"
 WIDGET = "application/vnd.jupyter.widget-view+json"
 
@@ -32,14 +33,19 @@ BUILD_NOISE = re.compile(
 )
 """Output that comes from running the guide in a temporary folder, without JupyterLab."""
 
-SCRIPTS = """<script src="../_static/plotly.min.js"></script>
-<script src="../_static/figures.js"></script>
+SCRIPTS = """<script src="../../_static/plotly.min.js"></script>
+<script src="../../_static/figures.js"></script>
 """
 
 
 def guide() -> list[Path]:
     """Return the notebooks of the guide, in order: those whose names begin with a number."""
-    return sorted(file for file in FOLDER.glob("*.ipynb") if re.match(r"\d\d_", file.name))
+    return sorted(FOLDER.glob("[0-9]_*/[0-9]_*.ipynb"))
+
+
+def index_text() -> str:
+    """Return the Markdown of the guide's index, which has a heading for each group."""
+    return "\n".join(cell.source for cell in nbformat.read(INDEX, as_version=4).cells)
 
 
 def topics() -> list[Path]:
@@ -64,11 +70,12 @@ def write(folder: Path, *, kept: Path | None) -> None:
             pages = list(threads.map(lambda file: executed(file, kept, state), guide()))
     for file, page in zip(guide(), pages, strict=True):
         for_page(page)
-        nbformat.write(page, folder / file.name)
-    for file in FOLDER.glob("pipeline/*.ipynb"):
+        nbformat.write(page, folder / file.relative_to(FOLDER))
+    shutil.copy(INDEX, folder)
+    for file in FOLDER.glob("2_data/pipeline/*.ipynb"):
         step = nbformat.read(file, as_version=4)
         step.metadata["orphan"] = True  # the guide links to it, and the sidebar does not
-        nbformat.write(step, folder / "pipeline" / file.name)
+        nbformat.write(step, folder / file.relative_to(FOLDER))
 
 
 def platform_state() -> bytes:
@@ -85,7 +92,7 @@ def executed(file: Path, kept: Path, state: bytes) -> Any:
     if not done.exists():
         print(f"Running {file.name}…", flush=True)
         with tempfile.TemporaryDirectory(prefix="vgd-docs-") as folder:
-            work = Path(shutil.copytree(FOLDER, Path(folder, "notebooks")))
+            work = Path(shutil.copytree(file.parent, Path(folder, file.parent.name)))
             notebook = nbformat.read(work / file.name, as_version=4)
             port = str(free_port())  # another notebook or JupyterLab may have the default
             for cell in notebook.cells:

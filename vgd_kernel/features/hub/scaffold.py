@@ -71,7 +71,8 @@ def create_hub(
             address=address, api=api, proxy=proxy, service=service, accounts=accounts, spaces=spaces
         )
         write_private(settings_file, text.encode())
-        write_private(folder.config, (guide_folder() / "hub" / folder.config.name).read_bytes())
+        example = guide_folder() / "5_administration/hub" / folder.config.name
+        write_private(folder.config, example.read_bytes())
     except OSError as error:
         raise PlatformError(
             f"Cannot write to {error.filename or folder.path}: {error.strerror}. Choose a "

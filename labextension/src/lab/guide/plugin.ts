@@ -14,19 +14,26 @@ import { CATEGORY, LAUNCHER_SECTION, NO_ARGUMENTS } from '../commands.js';
 /** The folder of the user's copy, whose notebooks are meant to be run and edited. */
 const FOLDER = 'vgd-guide';
 
+/**
+ * Earlier releases copied the notebooks without subfolders. Such a copy may have edits, and jobs
+ * that refer to its paths, so it stays as it is and the guide goes into a second folder.
+ */
+const FIRST_OF_FLAT_COPY = `${FOLDER}/00_first_flow.ipynb`;
+const SECOND_FOLDER = 'vgd-guide-2';
+
 const FIRST = {
   command: 'vgd:open-guide',
   label: 'VisualGridDev Guide',
-  file: '00_first_flow.ipynb'
+  file: '1_start/1_first_flow.ipynb'
 };
 
 const CHAPTERS = [
   FIRST,
-  { command: 'vgd:open-hub-guide', label: 'Running a Hub', file: '09_run_a_hub.ipynb' },
+  { command: 'vgd:open-hub-guide', label: 'Running a Hub', file: '5_administration/1_hub.ipynb' },
   {
     command: 'vgd:open-administrators-guide',
     label: 'Administrator Guide',
-    file: '18_for_administrators.ipynb'
+    file: '5_administration/3_go_live.ipynb'
   }
 ];
 
@@ -48,7 +55,7 @@ export const guidePlugin: JupyterFrontEndPlugin<void> = {
     for (const { command, label, file } of CHAPTERS) {
       app.commands.addCommand(command, {
         label: args => (args['isLauncher'] === true ? 'Guide' : label),
-        caption: `Open a guide notebook. Your copy is saved in ${FOLDER}`,
+        caption: 'Open your own copy of the guide, which you can run and edit',
         icon: args => (args['isLauncher'] === true ? guideIcon : undefined),
         describedBy: { args: NO_ARGUMENTS },
         execute: async () => {
@@ -74,19 +81,19 @@ export const guidePlugin: JupyterFrontEndPlugin<void> = {
 /** Return the folder of the guide. Files that are missing there are added; none is replaced. */
 async function bringGuide(api: Api, contents: Contents.IManager): Promise<string> {
   const atTop = await pathsIn(contents, '');
-  if (CHAPTERS.every(({ file }) => atTop.includes(file))) return ''; // the root is the guide
+  const rootIsGuide = CHAPTERS.every(({ file }) => atTop.includes(PathExt.dirname(file)));
+  if (rootIsGuide) return '';
+  const folder = await chooseFolder(contents, atTop);
   const answer = await api.request('GET', ['guide']);
   const files = isObject(answer) && isObject(answer['files']) ? answer['files'] : {};
-  const inFolder = (name: string): string => PathExt.join(FOLDER, name);
-  await contents.save(FOLDER, { type: 'directory' });
-  const folders = [...new Set(Object.keys(files).map(name => PathExt.dirname(inFolder(name))))];
-  const listings = await Promise.all(
-    folders.map(async path => {
-      await contents.save(path, { type: 'directory' });
-      return pathsIn(contents, path);
-    })
-  );
-  const present = new Set(listings.flat());
+  const inFolder = (name: string): string => PathExt.join(folder, name);
+  const folders = new Set(Object.keys(files).map(name => PathExt.dirname(inFolder(name))));
+  const present = new Set<string>();
+  for (const path of [...folders].toSorted()) {
+    // one at a time, because the server creates a folder only if its parent exists
+    await contents.save(path, { type: 'directory' });
+    for (const file of await pathsIn(contents, path)) present.add(file);
+  }
   await Promise.all(
     Object.entries(files)
       .filter(([name]) => !present.has(inFolder(name)))
@@ -94,7 +101,18 @@ async function bringGuide(api: Api, contents: Contents.IManager): Promise<string
         contents.save(inFolder(name), { type: 'file', format: 'base64', content: textOf(content) })
       )
   );
-  return FOLDER;
+  return folder;
+}
+
+async function chooseFolder(contents: Contents.IManager, atTop: string[]): Promise<string> {
+  if (atTop.includes(SECOND_FOLDER)) return SECOND_FOLDER;
+  if (!atTop.includes(FOLDER)) return FOLDER;
+  if (!(await pathsIn(contents, FOLDER)).includes(FIRST_OF_FLAT_COPY)) return FOLDER;
+  Notification.info(
+    `The new guide is in ${SECOND_FOLDER}. Your earlier copy in ${FOLDER} is unchanged.`,
+    { autoClose: 10_000 }
+  );
+  return SECOND_FOLDER;
 }
 
 async function pathsIn(contents: Contents.IManager, folder: string): Promise<string[]> {

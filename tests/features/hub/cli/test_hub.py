@@ -41,7 +41,7 @@ def configuration(hub):
 def test_a_new_hub_is_private_confines_code_and_names_neither_its_path_nor_people(hub):
     settings = read_settings(hub, {})
     assert (settings.sandbox.confine, settings.hub.when_role_is_lost) == ("spaces", "stop")
-    assert (hub / "guide/09_run_a_hub.ipynb").is_file()
+    assert (hub / "guide/5_administration/1_hub.ipynb").is_file()
     for file in (*hub.glob("keys/*"), hub / "vgd.toml", hub / "jupyterhub_config.py"):
         assert file.stat().st_mode & 0o077 == 0
         assert str(hub) not in file.read_text()
@@ -71,7 +71,7 @@ def test_a_log_in_of_the_administrators_choice_takes_the_place_of_the_shared_pas
 
 
 def test_the_openid_configuration_of_the_guide_loads_and_assigns_roles(hub):
-    cells = json.loads((hub / "guide/18_for_administrators.ipynb").read_bytes())["cells"]
+    cells = json.loads((hub / "guide/5_administration/3_go_live.ipynb").read_bytes())["cells"]
     text = "".join(line for cell in cells for line in cell["source"])
     (example,) = re.findall("```python\n(.*?)```", text, re.S)
     (hub / "keys/oidc-secret").write_text("client-secret\n")
@@ -150,7 +150,7 @@ def test_the_documented_installation_has_the_extras_that_the_guide_names():
             for name in names.split(",")
         }
 
-    guide = "".join(file.read_text() for file in root.glob("notebooks/*.ipynb"))
+    guide = "".join(file.read_text() for file in root.glob("notebooks/[0-9]*/*.ipynb"))
     assert "visualgriddev[hub] @" not in guide
     assert named(guide) <= {"hub", "guide"} | named(str(extras["guide"]))
     assert "tables" in named(str(extras["hub"]))

@@ -80,7 +80,7 @@ def test_the_definition_and_the_operator_know_the_same_fields_and_defaults():
 
 
 def test_the_resources_in_the_guide_fit_the_definition():
-    cells = json.loads((ROOT / "notebooks/19_kubernetes_and_images.ipynb").read_bytes())["cells"]
+    cells = json.loads((ROOT / "notebooks/5_administration/4_k8s.ipynb").read_bytes())["cells"]
     text = "".join(line for cell in cells for line in cell["source"])
     hello, plant, _hub, chart = (
         yaml.safe_load(b) for b in re.findall("```yaml\n(.*?)```", text, re.S)

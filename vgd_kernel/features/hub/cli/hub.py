@@ -132,9 +132,9 @@ def _init(arguments: argparse.Namespace) -> int:
         )
     )
     text = (
-        f"Created a hub in {folder.path}. See guide/09_run_a_hub.ipynb in that folder.\n{apart} "
-        f"Next:\n  cd {shlex.quote(str(folder.path))}\n  vgd hub start\n  vgd hub user add NAME "
-        "--role admin"
+        f"Created a hub in {folder.path}. See guide/5_administration/1_hub.ipynb in that folder.\n"
+        f"{apart} Next:\n  cd {shlex.quote(str(folder.path))}\n  vgd hub start\n"
+        "  vgd hub user add NAME --role admin"
     )
     _print_result(arguments, {"folder": str(folder.path), "accounts": accounts}, text)
     return 0
