@@ -28,10 +28,17 @@ export const RUN_BUTTONS: ToolbarButton[] = [
 export function Toolbar(): JSX.Element {
   const { live, scope, ui } = useEditor();
   useLive(live, store => store.recording().running, 'recording');
+  const verdict = useLive(live, store => store.verdict()?.state, 'state');
   const roving = useRovingFocus();
   const news = useUnread();
   return (
-    <div className="vgd-toolbar" role="toolbar" aria-label="Flow" {...roving}>
+    <div
+      className="vgd-toolbar"
+      role="toolbar"
+      aria-label="Flow"
+      data-verdict={verdict}
+      {...roving}
+    >
       {RUN_BUTTONS.filter(({ when }) => when?.(scope()) ?? true).map(({ id }) => (
         <CommandButton key={id} id={id} />
       ))}
