@@ -69,7 +69,7 @@ def canvas(page: Page) -> Locator:
     """Show the notebook's first canvas that has nodes, without the palette."""
     nodes = page.locator(".react-flow__node")
     editor = page.get_by_test_id("flow-editor").filter(has=nodes).first
-    editor.evaluate("editor => editor.scrollIntoView({ block: 'start' })")
+    editor.evaluate("editor => editor.scrollIntoView({ block: 'center' })")
     expect(editor.get_by_test_id("tool-run")).to_be_visible()
     if editor.get_by_test_id("palette").count():
         editor.get_by_test_id("tool-palette").click()
