@@ -14,6 +14,7 @@ from vgd_kernel import Flow, col
 from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
+from vgd_kernel.features.tables.nodes.add_column import AddColumn
 from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
 from vgd_kernel.features.tables.publishing import LocalPublishing
 
@@ -366,3 +367,11 @@ def test_a_short_date_without_separators_is_not_misread(is_streamed, format, cel
     result, log = outcome(table)
     assert result["t"][1].as_py() == expected
     assert (cells[1] in log) == (expected is None)
+
+
+def test_python_dates_beside_zoned_times_give_no_warning():
+    times = pd.Series(pd.to_datetime(["2024-02-03 12:00"])).dt.tz_localize("Europe/Berlin")
+    step = AddColumn(column="days", mode="expression", expression="at - day")
+    table, warnings = step.apply(pd.DataFrame({"at": times, "day": times.dt.date}))
+    assert table["days"].tolist() == [0.5]
+    assert not warnings

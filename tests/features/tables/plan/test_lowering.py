@@ -36,7 +36,7 @@ def lazily(table, step, *others):
 @pytest.mark.parametrize(
     "seeds",
     [
-        [*range(80), 120, 497, 601, 635, 911],
+        [*range(80), 120, 461, 497, 601, 635, 911],
         *(pytest.param(range(at, at + 230), marks=pytest.mark.long) for at in range(80, 1000, 230)),
     ],
 )

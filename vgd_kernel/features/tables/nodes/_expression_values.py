@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import ast
+import datetime
 import math
 import re
 from collections.abc import Callable, Sequence
@@ -80,6 +81,7 @@ class Value:
         condition: Its code where it must be true or false, if a missing one is not simply false.
         is_numeral: It is a cell of a numeric text column, and converts like that column.
         is_day: It stands for declared dates without a time, and is stored as those.
+        is_python_date: It was converted from a column of Python dates, as ``.dt.date`` returns.
         order: The declared order of its strings, from lowest to highest.
     """
 
@@ -99,7 +101,13 @@ class Value:
     condition: str = ""
     is_numeral: bool = False
     is_day: bool = False
+    is_python_date: bool = False
     order: tuple[str, ...] = ()
+
+    @property
+    def has_no_time(self) -> bool:
+        """Whether it stands for days, to which no time zone applies."""
+        return self.is_day or self.is_python_date
 
     def like(self, code: str) -> Value:
         """Return a column of the same type."""
@@ -465,7 +473,7 @@ class Scope:
             return list(values)
         same = [self.to(kind, value) for value in values]
         if len({value.has_zone for value in same}) > 1:  # then both are read off the wall clock
-            if any(not (x.has_zone or x.is_single or x.is_day) for x in same):
+            if any(not (x.has_zone or x.is_single or x.has_no_time) for x in same):
                 names = (name for each in same for name in columns_in(each.code))
                 self.table.warn(_columns.zone_warning(names))
             typed = [x.code for x in same if x.constant is not UNDEFINED and not x.has_zone]
@@ -539,7 +547,11 @@ class Scope:
         else:
             code += ".fillna(False)"
         is_day = kind == "date" and dtype.name.startswith("date32")
-        return Value(code, kind, has_zone=has_zone, span=value.span, is_day=is_day)
+        converted = Value(code, kind, has_zone=has_zone, span=value.span, is_day=is_day)
+        if kind == "date" and dtype.name == "object":
+            is_python_date = all(type(cell) is datetime.date for cell in table.frame[name].dropna())
+            return replace(converted, is_python_date=is_python_date)
+        return converted
 
     def _text_to(self, kind: Kind, value: Value) -> Value:
         text = value.constant

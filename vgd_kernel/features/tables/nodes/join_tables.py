@@ -468,7 +468,7 @@ def _check_types(left: Table, name: str, right: Table, other: str) -> None:
     if kinds in ({"date"}, {"date", "text"}):  # the conversion reports invalid dates
         scopes = (Scope(left, "keys"), name), (Scope(right, "keys"), other)
         sides = [scope.to("date", scope.column(key, None)) for scope, key in scopes]
-        if sides[0].has_zone != sides[1].has_zone and not any(side.is_day for side in sides):
+        if sides[0].has_zone != sides[1].has_zone and not any(side.has_no_time for side in sides):
             left.warn(zone_warning((name, other)))
     elif kinds != {"number", "text"} or not all(
         functions()["parse_numbers"](side.drop_duplicates().astype(object)).count()
