@@ -44,8 +44,9 @@ def recorded_imports(folder):
 def product(tmp_path_factory):
     """A copy of the project from which the optional features are deleted."""
     copy = tmp_path_factory.mktemp("product")
+    ignored = shutil.ignore_patterns("node_modules", "__pycache__")  # other tests write there
     for folder in ("vgd_kernel", "notebooks", "tests/tools"):
-        shutil.copytree(ROOT / folder, copy / folder, ignore=shutil.ignore_patterns("node_modules"))
+        shutil.copytree(ROOT / folder, copy / folder, ignore=ignored)
     for file in ("pyproject.toml", "tests/conftest.py", "tests/test_main_job.py"):
         shutil.copy(ROOT / file, copy / file)
     for name in OPTIONAL:

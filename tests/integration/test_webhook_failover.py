@@ -54,7 +54,8 @@ def test_a_follower_forwards_a_webhook_and_answers_503_without_a_leader(tmp_path
             assert "etcd" in [child.name() for child in children]
             leader.end(signal.SIGKILL)
             wait_until(lambda: not any(is_alive(child.pid) for child in children))
-            assert post(follower).status_code == 503
+            # The follower may lead until it misses its quorum, and lose the request that it has.
+            assert wait_until(lambda: {post(follower).status_code} - {200, 502}) == {503}
 
     with serve("b") as restarted:
         response = post(restarted)

@@ -235,10 +235,11 @@ def test_a_run_that_was_stopped_takes_no_messages_and_says_so(flow):
 
 @pytest.mark.asyncio
 async def test_a_call_ends_with_the_run():
-    deaf = Flow("deaf")
-    deaf.add("link in", name="ask")
-    deaf.add("link out", mode="return", name="back")
-    run = deaf.run()
+    slow = Flow("slow")
+    ask = slow.add("link in", name="ask")
+    hold = slow.add("delay", timeout="1", timeoutUnits="hours")
+    ask >> hold >> slow.add("link out", mode="return", name="back")
+    run = slow.run()
     call = asyncio.ensure_future(run.acall(1))
     await asyncio.sleep(0)
     await run.astop()

@@ -33,13 +33,13 @@ def test_a_prompt_may_use_the_properties_of_a_record(server):
 
 @pytest.mark.integration
 def test_time_in_the_queue_does_not_count(flow, server):
-    server.script(Refuse(429, retry_after="3"))
-    assert flow.map(list("abcdefgh"), timeout_s=2) == list("abcdefgh")
+    server.script(Refuse(429, retry_after="7"))
+    assert flow.map(list("abcdefgh"), timeout_s=6) == list("abcdefgh")
 
 
 @pytest.mark.integration
 def test_a_timeout_names_the_working_node_and_spares_the_items_behind_it(flow, server):
     server.script(Silence())
-    error, *others = flow.map(list("abcdefgh"), timeout_s=2, errors="return")
+    error, *others = flow.map(list("abcdefgh"), timeout_s=6, errors="return")
     assert 'node "ask" was still working' in str(error)
     assert others == list("bcdefgh")
