@@ -61,6 +61,7 @@ class Load(Node):
     A folder is read with its subfolders, without hidden files. A file in it that cannot be read or
     has no text is skipped with a warning, and files without an extension with one note. The limits
     are 100 MB per file and 100,000 files per folder.
+    A file may unpack to 500 MB, and hold 10,000 attachments up to five levels deep.
     """
 
     spec = NodeSpec(

@@ -57,7 +57,7 @@ class Sql(NodeWithCredentials):
     tables, or wire them to the input and list the names of their nodes (or their `msg.topic`) in
     **Input tables**. Further steps may follow such a node. A name that a stored table also has is
     an error. **Write to table** stores the payload in bulk instead of running SQL, and creates the
-    table if needed. Both work in SQLite, DuckDB, PostgreSQL, MariaDB and MySQL.
+    table if needed. Both work in SQLite, DuckDB, PostgreSQL and MariaDB.
 
     An **upsert** updates the stored rows that match in the **Key columns**, and adds the others. A
     new table gets them as its primary key. Empty or repeated keys are an error. New columns are

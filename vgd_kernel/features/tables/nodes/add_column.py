@@ -50,6 +50,9 @@ class AddColumn(TableStep):
     - **Flow parameters**: `env`; for example, `price * env("RATE")`
     - **Durations**: `duration`, `hours`; for example, `hours(worked) * rate` or `worked > "8:00"`
 
+    Floating-point error is removed from results with up to 8 decimal places, or fewer above a
+    million. In a text column, the rows that arrive decide whether `1.200` is 1.2 or 1200.
+
     **Input**: a table in `payload`. **Output**: the message with the updated table. Arithmetic on a
     missing value gives a missing value. Text in a numeric column is treated as missing, and a
     warning gives the row. Integers above 9.2e18 are rounded to 15 digits, with a warning.

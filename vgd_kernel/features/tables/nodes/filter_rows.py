@@ -170,6 +170,10 @@ class FilterRows(TableStep):
     ("Bonn", "Lyon")`. Put column names that contain spaces in backticks. See *add column* for the
     available functions.
 
+    A date from another column means midnight, and not the entire day. Times with and without a zone
+    are compared by their local time. In a numeric column, `"3.10"` matches 3.1, so read version
+    numbers as text. In `like`, a backslash escapes the next character.
+
     **Input**: a table in `payload`. **Output**: the message with the remaining rows. Text in a
     numeric column is treated as missing, and a warning gives the row.
     """

@@ -89,7 +89,7 @@ class JoinTables(TableStep):
     Rows match when their **keys** are equal. With no keys selected, all columns with the same name
     are used. A missing key never matches. Duplicate column names get the suffix `_2`.
 
-    Keys are never changed. The number 7 matches the text `7`, but not `007`. A warning reports keys
+    Keys keep their values. The number 7 matches the text `7`, but not `007`. A warning reports keys
     that differ only in case, spaces or number format (also `9:30` and `09:30:00`),
     and you can choose to **ignore** each.
 
@@ -100,6 +100,8 @@ class JoinTables(TableStep):
 
     If a key occurs more than once in the second table, the join produces a row for each match, and
     a warning gives the row counts. A join fails if it would exceed 20 million rows.
+
+    A right or outer join of a numeric key with a text key gives a text key.
 
     **Input**: tables in `payload`. The node waits until it has both. With **Reuse the second
     table**, the latest second table is joined with every first table. **Output**: the first table's

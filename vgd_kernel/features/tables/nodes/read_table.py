@@ -120,6 +120,15 @@ class ReadTable(TableFileNode):
 
     If a file uses `NA` or `NULL` for missing numbers, they are empty cells in its text columns too.
 
+    **Special cases**:
+
+    - A row that is wider than the header adds a column, with a warning.
+    - If JSON has several lists of objects, the longest is read, with a warning.
+    - Times with the offsets of several zones are converted to UTC, with a warning.
+    - `25:00:00` is a duration, but `7:30` stays text unless you set the type.
+    - A float holds about 16 digits. For more, set a decimal type.
+    - A Delta Lake log is ignored, with a warning, so deleted rows may appear.
+
     **Input**: optional. If the input is not connected, the node reads the file when the flow starts
     and when you click its button. With an empty **File** it reads `msg.filename`, or the content in
     `payload`. Otherwise its wires are dependencies: in a flow that does not listen or repeat, and
@@ -212,7 +221,10 @@ class ReadTable(TableFileNode):
 
     path: Text = text_field(title="File", description="A file, folder, glob pattern or URL.")
     format: Format = Field(default="", title="Format")
-    sheet: Text = text_field(title="Sheet or table", description="Enter * for all sheets.")
+    sheet: Text = text_field(
+        title="Sheet or table",
+        description="Enter * for all sheets. A hidden sheet is read only by its name.",
+    )
     separator: Text = text_field(title="Separator")
     encoding: Text = text_field(title="Encoding")
     decimal: Literal["", ".", ","] = Field(default="", title="Decimal separator")

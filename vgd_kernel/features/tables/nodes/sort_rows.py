@@ -37,6 +37,8 @@ class SortRows(TableStep):
     `apple`, `Zebra`. Case and accents only break ties. With **Ignore case**, `Bonn` and `BONN` are
     equal.
 
+    Ordered categories are sorted in their declared order.
+
     **Input**: a table in `payload`. **Output**: the message with the sorted table.
     """
 

@@ -81,6 +81,10 @@ class WriteTable(TableFileNode):
     In a workbook, times are local times without a zone. Parquet and Feather require a single type
     per column.
 
+    In Parquet and Feather, a column that no step has changed keeps its type, but not its metadata
+    or a NOT NULL constraint. SQLite ignores case in table names, so beside a table `north`, `North`
+    is written as `North (2)`.
+
     **Input**: a DataFrame or a list of rows in `payload`; `filename` if **File** is empty,
     unless that is the file which the table was read from.
 
@@ -160,13 +164,19 @@ class WriteTable(TableFileNode):
         default=[],
         alias="partitionBy",
         title="Partition by",
-        description="Write a folder with a subfolder for each value, such as year=2024.",
+        description=(
+            "Write a folder with a subfolder for each value, such as year=2024. For daily folders, "
+            "use a date without a time."
+        ),
     )
     keep_partitions: bool = Field(
         default=False,
         alias="keepPartitions",
         title="Keep other partitions",
-        description="Replace only the partitions that get new rows.",
+        description=(
+            "Replace only the partitions that get new rows. List the folder's partition columns in "
+            "their existing order."
+        ),
     )
     escape_formulas: bool = Field(
         default=True,
