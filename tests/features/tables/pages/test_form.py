@@ -294,6 +294,18 @@ async def test_a_new_revision_fails_the_running_submission_and_runs_the_waiting_
         assert [(await result(each))["state"] for each in (first, second)] == ["failed", "done"]
 
 
+async def test_a_stalled_upload_gives_up_its_place(monkeypatch):
+    monkeypatch.setattr(form_page, "MAX_UNFINISHED", 1)
+    async with serving(form(fields=[ORDERS])) as site:
+        with monkeypatch.context() as patch:
+            patch.setattr(form_page, "CHUNK_S", 0.01)
+            stalled = await site.visit()
+            await stalled.socket.send_json({"submit": {"orders": "a.bin"}, "sizes": {"orders": 9}})
+            frames = [frame.json() async for frame in stalled.socket]  # until it is closed
+        assert frames[-1] == {"upload": "orders", "offset": 0}
+        assert (await submit(site, orders=("a.bin", bytes(50))))["state"] == "done"
+
+
 async def test_uploads_and_rates_have_limits():
     async with serving(form(fields=[ORDERS], max_upload_mb=0.001, per_minute=2)) as site:
         assert "0.001 MB" in (await send(site, orders=("a.bin", bytes(1001)))).state["refused"]

@@ -37,6 +37,8 @@ UNPACKED_FACTOR = 10
 
 UPLOAD_S = 600.0
 CHUNK_BYTES = 256 * 1024
+CHUNK_S = 60.0
+"""The time for one chunk of an upload, so that stalled visitors do not keep others out."""
 
 _CHECK_FIELDS = "Check the marked fields."
 _EXPIRED = (
@@ -215,8 +217,9 @@ class FormPage:
 async def _receive_file(visitor: Visitor, field: str, size: int) -> bytes:
     content = bytearray()
     while len(content) < size:
-        await visitor.send({"upload": field, "offset": len(content)})
-        chunk = await visitor.receive()
+        async with asyncio.timeout(CHUNK_S):
+            await visitor.send({"upload": field, "offset": len(content)})
+            chunk = await visitor.receive()
         if not isinstance(chunk, bytes) or not 0 < len(chunk) <= size - len(content):
             raise ConnectionAbortedError("the file does not have its declared size")
         content += chunk
