@@ -482,6 +482,10 @@ async def test_copies_from_a_worker_of_the_previous_release_are_written(tmp_path
     async with plant.running():
         await plant.publish(PER_FAULT)
         await plant.check()
+        plant.placements = [("edge",) * 4]  # there, the copies would merge without IDs
+        await plant.put()
+        reason = "edge lacks support for Exactly once"
+        await until(lambda: reason in str(plant.platform.deployments.describe("plant")), reason)
 
 
 @pytest.mark.long

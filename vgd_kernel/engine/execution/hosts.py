@@ -86,7 +86,6 @@ class Hosts:
         self._services = components.services
         self._placed: tuple[Plan, Islands] | None = None
         self._analysis = Analysis()
-        self._matching: tuple[Plan | None, bool] = None, False
         self._deploys = 0
         self._resumed: list[RunningNode] = []
         self._starts: dict[str, int] = {}
@@ -345,13 +344,7 @@ class Hosts:
 
     def matches_ids(self) -> bool:
         """Return whether a node of the run recognizes the branches of a message by its id."""
-        plan = self._components.plan
-        if self._matching[0] is not plan:
-            configs = (node.config for node in plan.nodes.values())
-            is_declared = any(getattr(each, "matches_ids", False) for each in configs)
-            has_waiting = any(node.settings.wait for node in plan.nodes.values())
-            self._matching = plan, is_declared or has_waiting
-        return self._matching[1]
+        return self._components.plan.matches_ids
 
     def _interest(self, port: Port, wires: Iterable[str]) -> Interest:
         if any(observer.needs_all for observer in port.observers) or self._tapped(wires):

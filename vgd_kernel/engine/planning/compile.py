@@ -121,6 +121,12 @@ class Plan:
     needs_copy_ids: bool = False
 
     @cached_property
+    def matches_ids(self) -> bool:
+        """Whether a node recognizes the branches of a message by its ID."""
+        nodes = self.nodes.values()
+        return any(getattr(n.config, "matches_ids", False) or n.settings.wait for n in nodes)
+
+    @cached_property
     def senders(self) -> Mapping[str, list[str]]:
         """The IDs of the entries that are wired to each node, whether they run or not."""
         senders: dict[str, list[str]] = {}
@@ -221,6 +227,8 @@ def compile_flow(
 def _with_forks(plan: Plan) -> Plan:
     buttons = [id for id, node in plan.nodes.items() if node.config and node.config.spec.button]
     forks = find_forks(plan.flow.nodes, starts=[*plan.first_steps, *buttons])
+    if forks is not None and plan.matches_ids:
+        forks.senders.update(forks.functions)
     nodes = {id: replace(node, forks=forks) for id, node in plan.nodes.items()}
     return replace(plan, nodes=nodes, needs_copy_ids=True)
 

@@ -440,7 +440,7 @@ def _can_move(node: NodePlan, guarantees: Guarantees) -> bool:
     kind, entry = node.builtin_type, node.entry
     if node.id in guarantees.in_python:
         return False
-    if node.forks and node.id in node.forks.switches and entry.get("checkall") != "false":
+    if node.forks and node.id in node.forks.switches:
         return False  # only the Python engine gives its copies their IDs
     has_settings = node.settings.wait or node.settings.retries
     if has_settings and (node.config is None or kind == "function" or kind in _SELF_CONTAINED):

@@ -8,6 +8,7 @@ from typing import Any
 
 from vgd_kernel.features.deployments.partitions import check_replicas, cut
 from vgd_kernel.model.checks.view import Entry, View, make_problem
+from vgd_kernel.model.document.wiring import calls_by_name
 from vgd_kernel.model.errors import NodeConfigError, Problem
 from vgd_kernel.toolkit.distribution.placement import Placement
 
@@ -43,7 +44,7 @@ def check(view: View) -> Iterator[Problem]:
                 tab = str(entry.get("z") or "") if context == "flow" else ""
                 if tab not in subflows:  # an instance has its own flow context and is never split
                     users.setdefault((context, tab), {}).setdefault(part.name, entry)
-            if _calls_by_name(entry):
+            if calls_by_name(entry):
                 yield make_problem(
                     entry,
                     "links" if entry["type"] == "link call" else "func",
@@ -66,12 +67,6 @@ def check(view: View) -> Iterator[Problem]:
                 "Send the value in messages, or give these nodes the same placement.",
                 code="cut",
             )
-
-
-def _calls_by_name(entry: Entry) -> bool:
-    if entry["type"] == "link call":
-        return entry.get("linkType") == "dynamic"
-    return entry["type"] == "function" and "linkcall" in str(entry.get("func", ""))
 
 
 def contexts_of(value: Any, key: str = "") -> set[str]:

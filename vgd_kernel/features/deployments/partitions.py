@@ -25,7 +25,7 @@ from vgd_kernel.features.deployments.partition_map import (
 from vgd_kernel.model.catalog.type_names import FLOW_WIDE
 from vgd_kernel.model.checks.step_settings import refused_setting
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX, expand
-from vgd_kernel.model.document.forks import find_forks, needs_copy_ids
+from vgd_kernel.model.document.forks import Forks, find_forks, needs_copy_ids
 from vgd_kernel.model.document.partial_runs import nodes_of
 from vgd_kernel.model.document.step_settings import stored_step_settings
 from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES, is_node, reachable
@@ -106,7 +106,6 @@ def cut(entries: Iterable[Entry], outermost: Placement) -> Cut:
         (placement,) = placements.values()
         return Cut((Partition(MAIN, _resolved(placement, {}, MAIN), listed),), ())
     wires = _Wires(document, homes)
-    forks = find_forks(expand(listed).nodes) if needs_copy_ids(listed) else None
     partitions = []
     for index, (name, placement) in enumerate(placements.items()):
         nodes = {e["id"]: wires.of(e, name) for e in listed if name in homes.of(e["id"])}
@@ -117,17 +116,28 @@ def cut(entries: Iterable[Entry], outermost: Placement) -> Cut:
              "wires": []}
             for crossing in wires.crossings if crossing.origin == name
         ]  # fmt: skip
-        if forks is not None:  # no partition sees both a fork and all that follows it
-            hidden.append(forks.entry())
         near = {
             id: _partition_of(id, document, homes)
             for id in (placement.near, placement.apart)
             if id in document
         }
         partitions.append(Partition(name, _resolved(placement, near, name), [*own, *hidden]))
+    if needs_copy_ids(listed) and (forks := find_forks(expand(listed).nodes)):
+        partitions = _with_forks(partitions, forks)
     _check_waiting(document, wires.crossings)
     _check_forms(document, wires.crossings)
     return Cut(tuple(partitions), tuple(_with_loops(wires.crossings)))
+
+
+def _with_forks(partitions: Sequence[Partition], forks: Forks) -> list[Partition]:
+    """Add the forks of the whole flow, since no partition sees a fork and all that follows it."""
+    ids = {part.name: expand(part.entries).nodes.keys() for part in partitions}
+    completed = []
+    for part in partitions:
+        others = {id for name in ids.keys() - {part.name} for id in ids[name]}
+        entry = {**forks.entry(), "is_required": forks.cross_border(ids[part.name], others)}
+        completed.append(Partition(part.name, part.placement, [*part.entries, entry]))
+    return completed
 
 
 def _check_waiting(document: FlowDocument, crossings: Sequence[Crossing]) -> None:

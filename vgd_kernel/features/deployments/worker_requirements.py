@@ -16,6 +16,7 @@ from pathlib import Path
 from vgd_kernel.features.deployments.packages import NODEJS, as_modules, needed_packages
 from vgd_kernel.features.deployments.planner import DASK, IN_FOLDER
 from vgd_kernel.model.catalog.type_names import BUILTIN_PREFIX
+from vgd_kernel.model.document.forks import FORKS_ENTRY
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import GROUP, Registry, has_type, installed
 from vgd_kernel.services.cluster.card import WorkerCard
@@ -25,6 +26,9 @@ from vgd_kernel.toolkit.security.confinement import SANDBOX_TYPE
 
 ENVIRONMENTS = "support for Python environments (upgrade VisualGridDev)"
 """A pseudo-module that workers list if they support Python environments."""
+
+COPY_IDS = "support for Exactly once after merged branches (upgrade VisualGridDev)"
+"""A pseudo-module that workers list if they tell the copies of a message apart."""
 
 
 def needed_modules(
@@ -46,6 +50,8 @@ def needed_modules(
     foreign |= {OVERRIDES} if needs_overrides(entries) else set()
     foreign |= {ENVIRONMENTS} if declarations(entries) else set()
     foreign |= {DASK} if any(_runs_on_dask(entry, registry) for entry in entries) else set()
+    if any(entry["id"] == FORKS_ENTRY and entry.get("is_required") for entry in entries):
+        foreign |= {COPY_IDS}
     return foreign.union(
         name.partition(".")[0]
         for cls in classes
@@ -64,7 +70,7 @@ def installed_modules() -> tuple[str, ...]:
     """Return the names of the modules that can be imported here; nothing is imported for it."""
     packages = {point.module for point in entry_points(group=GROUP)}
     names = {name.partition(".")[0] for name in (*sys.modules, *packages)} | {OVERRIDES}
-    names.add(ENVIRONMENTS)
+    names.update((ENVIRONMENTS, COPY_IDS))
     for folder in sys.path:  # pkgutil leaves out namespace packages, such as langgraph
         with contextlib.suppress(OSError):
             paths = Path(folder).iterdir() if folder.endswith("-packages") else ()

@@ -10,13 +10,13 @@ wires cost nothing, and their messages are identified by ``_msgid`` alone.
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field
-from functools import partial
+from functools import cached_property, partial
 from typing import Any
 
-from vgd_kernel.model.document.wiring import reachable, returns, wires_of
+from vgd_kernel.model.document.wiring import calls_by_name, reachable, returns, wires_of
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.message import COPY_ID, Message, copy_id
 from vgd_kernel.toolkit.runtime.buffering import derived_id
@@ -44,6 +44,10 @@ class Forks:
         listeners: The *catch* and *complete* nodes, where a branch begins for each node that they
             report on. The values are the exceptions: a message that goes back to the node at which
             it failed is a retry, and no copy.
+        functions: The code nodes whose outputs meet again. They count as `senders` only in a run
+            where each output keeps the ``_msgid``; see `vgd_kernel.engine.delivery.part_ids`.
+        paths: Where each node's messages go next on their way to a node that writes them once,
+            with or without a wire. The hidden entry omits this.
     """
 
     receivers: set[str] = field(default_factory=set)
@@ -51,6 +55,8 @@ class Forks:
     inside: set[str] = field(default_factory=set)
     switches: dict[str, set[int]] = field(default_factory=dict)
     listeners: dict[str, set[str]] = field(default_factory=dict)
+    functions: set[str] = field(default_factory=set)
+    paths: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set), compare=False)
 
     def stamps(self, sender: Entry, port: int, receiver: str) -> list[Stamp]:
         """Return a function for each branch that begins on a wire."""
@@ -82,6 +88,26 @@ class Forks:
                 copies[port] = on_branch(msgs[port], f"{switch}:{port}")
         return copies
 
+    def cross_border(self, own: Collection[str], others: Collection[str]) -> bool:
+        """Return whether a partition exchanges copies that only their IDs tell apart.
+
+        Branches that merely leave it do not count, because the receiver knows them by their wires.
+
+        Args:
+            own: The IDs of its nodes.
+            others: Those of the other partitions.
+        """
+        following = self.paths.__getitem__
+        origins = [*self.senders, *self.switches, *self.listeners]
+        with_copies = set(reachable([*origins, *self.receivers], following))
+        hops = [(id, to) for id, targets in self.paths.items() for to in targets]
+        hops = [(id, to) for id, to in hops if id in with_copies or to in self.receivers]
+        if any(id in others and to in own for id, to in hops):
+            return True
+        merges = [id for id, count in Counter(to for _, to in hops).items() if count > 1]
+        merged = set(reachable([*origins, *merges], following))
+        return any(id in own and id in merged and to in others for id, to in hops)
+
     def entry(self) -> Entry:
         """Return the hidden entry. It is a disabled comment, which older workers ignore."""
         return {
@@ -92,6 +118,7 @@ class Forks:
             "forks": [sorted(self.receivers), sorted(self.senders), sorted(self.inside)],
             "switches": {id: sorted(ports) for id, ports in self.switches.items()},
             "listeners": {id: sorted(retried) for id, retried in self.listeners.items()},
+            "functions": sorted(self.functions),
         }
 
     @classmethod
@@ -99,7 +126,7 @@ class Forks:
         receivers, senders, inside = (set(ids) for ids in entry["forks"])
         switches = {id: set(ports) for id, ports in entry["switches"].items()}
         listeners = {id: set(retried) for id, retried in entry["listeners"].items()}
-        return cls(receivers, senders, inside, switches, listeners)
+        return cls(receivers, senders, inside, switches, listeners, set(entry["functions"]))
 
 
 def on_branch(msg: Message, name: str) -> Message:
@@ -135,15 +162,20 @@ class _Search:
         self._nodes, self._starts, self._forks = nodes, starts, forks
         self._searched: set[tuple[str, str]] = set()
         self._searched_calls: set[str] = set()
+        self._searched_listeners: set[str] = set()
         self._targets: dict[str, list[str]] = defaultdict(list)
         self._listeners_of: dict[str, list[str]] = defaultdict(list)
+        self._members: dict[str | None, list[str]] = defaultdict(list)
         self.senders: dict[str, set[str]] = defaultdict(set)
         for id, entry in nodes.items():
             self._targets[id] = [target for _, target in wires_of(entry)]
-            for target in (*self._targets[id], *_called(entry)):
-                self.senders[target].add(id)
+            self._members[entry.get("z")].append(id)
+        for id in nodes:
             for source in self._watched_by(id):
                 self._listeners_of[source].append(id)
+        for id in nodes:
+            for target in self._following(id):
+                self.senders[target].add(id)
 
     def add_before(self, last: str, writer: str = "") -> None:
         """Add the forks whose copies all reach one node."""
@@ -158,14 +190,13 @@ class _Search:
             wires = [
                 (n, to) for n, to in wires_of(entry) if to in upstream or (id, to) == last_wire
             ]
-            if entry["type"] == "switch":
-                ports = {port for port, _ in wires}
-                if len(ports) > 1:
-                    forks.switches.setdefault(id, set()).update(ports)
-                for port in ports:
-                    self._add_wires(id, [to for n, to in wires if n == port], upstream)
-            else:
-                self._add_wires(id, [to for _, to in wires], upstream)
+            called = upstream.intersection(self._called_by(id))
+            forks.paths[id].update(called, (to for _, to in wires))
+            self._add_outputs(id, wires, upstream)
+            if called and wires:  # one copy takes the call, and another the output
+                forks.senders.add(id)
+            if len(called) > 1 and entry["type"] != "link call":  # code may call each of them
+                forks.senders.update(called)
             if entry["type"] == "link call" and wires:
                 self._add_subroutine(id)
         # These copies are made without a wire.
@@ -177,6 +208,25 @@ class _Search:
             forks.senders.update(started)
         firsts = upstream & (forks.receivers | forks.senders)
         forks.inside.update(reachable(firsts, lambda id: upstream.intersection(self._targets[id])))
+
+    def _add_outputs(self, id: str, wires: list[tuple[int, str]], upstream: set[str]) -> None:
+        """Add the wires of a node, by output if the node tells its outputs apart as it sends."""
+        entry, ports = self._nodes[id], {port for port, _ in wires}
+        if len(ports) > 1 and entry["type"] == "switch":
+            if entry.get("checkall") != "false":
+                self._forks.switches.setdefault(id, set()).update(ports)
+        elif len(ports) > 1 and self._numbers_parts(id):
+            self._forks.functions.add(id)
+        else:
+            self._add_wires(id, [to for _, to in wires], upstream)
+            return
+        for port in ports:
+            self._add_wires(id, [to for n, to in wires if n == port], upstream)
+
+    def _numbers_parts(self, id: str) -> bool:
+        """Return whether a node's messages get distinct IDs. In a loop, those would repeat."""
+        is_code = self._nodes[id]["type"] in ("function", "python")
+        return is_code and id not in reachable(self._following(id), self._following)
 
     def _add_wires(self, id: str, targets: list[str], upstream: set[str]) -> None:
         """Add the wires of a node, each of which may get a copy of one message."""
@@ -193,36 +243,60 @@ class _Search:
         if call in self._searched_calls:
             return
         self._searched_calls.add(call)
-        firsts = _called(self._nodes[call])
-        if self._nodes[call].get("linkType") == "dynamic":
-            firsts = [id for id, entry in self._nodes.items() if entry["type"] == "link in"]
-        reached = reachable(firsts, lambda id: self._targets[id] + self._listeners_of[id])
-        body = self._nodes.keys() & reached
+        body = self._body(self._called_by(call))
         ends = [id for id in body if returns(self._nodes[id])]
+        for end in ends:
+            self._forks.paths[end].add(call)
         self._add_within(set(reachable(ends, lambda id: self.senders[id] & body)))
 
     def _add_listener(self, id: str, *, is_merged: bool) -> None:
         watched = self._watched_by(id)
-        if not is_merged and len(watched) == 1:
+        is_catch = self._nodes[id]["type"] == "catch"
+        if is_merged or len(watched) != 1:
+            retried = self._forks.listeners.setdefault(id, set())
+            if is_catch:
+                retried.update(reachable([id], self._following))
+        if id in self._searched_listeners:
             return
-        retried = self._forks.listeners.setdefault(id, set())
-        if self._nodes[id]["type"] == "catch":
-            retried.update(reachable([id], self._following))
-        if is_merged:
-            for source in sorted(watched - retried):  # two copies may fail at the same node
-                self.add_before(source)
+        self._searched_listeners.add(id)
+        for source in sorted(watched):
+            if is_catch and self._nodes[source]["type"] == "debug":
+                continue  # it only logs its errors, and wiring it up must not change any ID
+            self._forks.paths[source].add(id)
+            self.add_before(source)  # two copies may fail at the same node
 
     def _following(self, id: str) -> list[str]:
-        return self._targets[id] + _called(self._nodes.get(id, {}))
+        return self._targets[id] + self._called_by(id)
+
+    def _called_by(self, id: str) -> list[str]:
+        """Return the *link in* nodes that a node may call."""
+        if id not in self._nodes:
+            return []
+        return self._subroutines if calls_by_name(self._nodes[id]) else _called(self._nodes[id])
+
+    @cached_property
+    def _subroutines(self) -> list[str]:
+        """The *link in* nodes from which a message can return."""
+        ends = {id for id, entry in self._nodes.items() if returns(entry)}
+        firsts = [id for id, entry in self._nodes.items() if entry["type"] == "link in"]
+        return [id for id in firsts if ends & self._body([id])]
+
+    def _body(self, firsts: list[str]) -> set[str]:
+        """Return the nodes that a call of some *link in* nodes can reach."""
+        reached = reachable(firsts, lambda id: self._targets[id] + self._listeners_of[id])
+        return self._nodes.keys() & reached
 
     def _watched_by(self, id: str) -> set[str]:
         """Return the nodes that a *catch* or *complete* node may report on."""
         entry = self._nodes[id]
         if entry["type"] not in _EVENT_PROPERTIES:
             return set()
+        watched = self._members[entry.get("z")]
         if isinstance(scope := entry.get("scope"), list):
-            return self._nodes.keys() & map(str, scope)
-        return {other for other, each in self._nodes.items() if each.get("z") == entry.get("z")}
+            watched = [str(each) for each in scope]
+        if entry["type"] == "catch":  # a subflow passes on the errors of its nodes
+            watched = reachable(watched, self._members.__getitem__)
+        return self._nodes.keys() & watched
 
 
 def _called(entry: Mapping[str, Any]) -> list[str]:

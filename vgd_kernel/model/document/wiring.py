@@ -120,6 +120,13 @@ def links_of(document: FlowDocument) -> dict[str, set[str]]:
     return targets
 
 
+def calls_by_name(entry: Mapping[str, Any]) -> bool:
+    """Return whether a node chooses the *link in* node for a message while the flow runs."""
+    if entry["type"] == "link call":
+        return entry.get("linkType") == "dynamic"
+    return entry["type"] == "function" and "linkcall" in str(entry.get("func", ""))
+
+
 def returns(entry: Mapping[str, Any]) -> bool:
     """Return whether a node gives messages back to their caller."""
     return bool(entry["type"] == "link out" and entry.get("mode") == "return")

@@ -8,6 +8,11 @@ from scripted_nodes import core, on_tab
 
 from vgd_kernel import Flow
 from vgd_kernel.features.deployments.partitions import cut
+from vgd_kernel.features.deployments.worker_requirements import (
+    COPY_IDS,
+    installed_modules,
+    needed_modules,
+)
 from vgd_kernel.model.document.forks import FORKS_ENTRY, Forks, find_forks
 from vgd_kernel.toolkit.distribution.placement import Placement
 from vgd_kernel.toolkit.runtime.buffering import derived_id
@@ -102,7 +107,54 @@ SUBROUTINE = [
     core("back", "link out", mode="return", wires=[]),
 ]
 CALL = core("go", "link call", "merge", links=["in"])
+LINKCALL = {"func": "return await node.linkcall('in', msg)"}
+WRITING_SUBROUTINE = [core("in", "link in", "merge", "back"), SUBROUTINE[-1]]
+TWO_CALLERS = [
+    step("go", "a", "b"),
+    *(core(id, "function", **LINKCALL) for id in "ab"),
+    *WRITING_SUBROUTINE,
+]
+TWO_FAILURES = [step("go", "a", "b"), step("a", "b"), core("b", "python", **FAIL)]
+RETRY_ONCE = "msg['payload'] += 1\nreturn [msg, None] if msg['payload'] == 2 else [None, msg]"
+NEXT_PAGE = "msg['payload'] += 1\nreturn [msg, msg] if msg['payload'] <= 3 else None"
+OWN_IDS = "for (const n of [1, 2]) await node.linkcall('in', {...msg, _msgid: msg._msgid + n})"
 FORKS = {
+    "two failures and a lone catch": [*TWO_FAILURES, CATCH],
+    "two failures and a catch for that node": [*TWO_FAILURES, CATCH | {"scope": ["b"]}],
+    "two failures after retries": [
+        *TWO_FAILURES,
+        core("catch", "catch", "retry", scope=["b"]),
+        core("retry", "python", code=RETRY_ONCE, outputs=2, wires=[["b"], ["merge"]]),
+    ],
+    "two failures in a subflow": [
+        {"id": "sub", "type": "subflow", "in": [{"wires": [{"id": "a"}, {"id": "b"}]}], "out": []},
+        *(entry | {"z": "sub"} for entry in TWO_FAILURES[1:]),
+        core("go", "subflow:sub"),
+        CATCH,
+    ],
+    "two completions": [
+        *TWO_FAILURES[:2],
+        step("b"),
+        core("done", "complete", "merge", scope=["b"]),
+    ],
+    "two calls from code": TWO_CALLERS,
+    "two calls from code in Node.js": [*TWO_CALLERS, ISLAND],
+    "two calls in a row": [
+        core("go", "link call", "again", links=["in"]),
+        core("again", "link call", links=["in"]),
+        *WRITING_SUBROUTINE,
+    ],
+    "two subroutines from code": [
+        core("go", "function", func="for (const id of 'ab') await node.linkcall(id, msg)"),
+        *(core(id, "link in", "merge", "back") for id in "ab"),
+        SUBROUTINE[-1],
+    ],
+    "calls with their own IDs": [core("go", "function", func=OWN_IDS), *WRITING_SUBROUTINE],
+    "call from code and output": [core("go", "function", "merge", **LINKCALL), *WRITING_SUBROUTINE],
+    "loop through an output": [
+        core("go", "python", code=NEXT_PAGE, outputs=2, wires=[["a"], ["merge"]]),
+        step("a", "go"),
+    ],
     "catch": [step("go", "a", "merge"), core("a", "python", **FAIL), CATCH | {"scope": ["a"]}],
     "two failures": [step("go", "a", "b"), *(core(id, "python", **FAIL) for id in "ab"), CATCH],
     "two failures in Node.js": [
@@ -190,6 +242,70 @@ def test_a_message_that_takes_one_branch_of_a_switch_keeps_its_id(tmp_path, chec
     assert_an_order_keeps_its_id(tmp_path, switch, *DIAMOND[1:], step("log"))
 
 
+def two_outputs(type, **fields):
+    return core("go", type, outputs=2, wires=[["a"], ["b"]], **fields), *DIAMOND[1:]
+
+
+@pytest.mark.parametrize("others", [[], [ISLAND]], ids=["python", "nodejs"])
+def test_a_message_that_leaves_a_function_by_one_output_keeps_its_id(tmp_path, others):
+    code = "return msg.payload == 1 ? [null, msg] : msg"
+    assert_an_order_keeps_its_id(tmp_path, *two_outputs("function", func=code), *others)
+
+
+@pytest.mark.parametrize("merge", [step("merge", "store"), core("merge", "outbox", "store")])
+@pytest.mark.parametrize(
+    "entries",
+    [
+        two_outputs("python", code="return [msg, msg]"),
+        two_outputs("python", code="node.send([None, msg])\nreturn msg"),
+        two_outputs("function", func="return [msg, msg]"),
+        two_outputs("function", func="node.send([null, msg]); return msg"),
+        [*two_outputs("function", func="return [msg, msg]"), ISLAND],
+    ],
+)
+def test_both_outputs_of_a_function_are_written(tmp_path, entries, merge):
+    assert deliver_twice(tmp_path, *entries, merge) == 2
+
+
+@pytest.mark.parametrize("others", [[], [ISLAND]], ids=["python", "nodejs"])
+def test_code_gets_one_answer_from_a_subroutine_that_forks(tmp_path, others):
+    caller = core("go", "function", "merge", **LINKCALL)
+    assert_an_order_keeps_its_id(tmp_path, caller, *SUBROUTINE, *others)
+
+
+def test_a_debug_node_with_two_wires_changes_no_id(tmp_path):
+    nodes = step("go", "a", "debug"), step("a", "merge", "debug"), core("debug", "debug", wires=[])
+    assert_an_order_keeps_its_id(tmp_path, *nodes, core("catch", "catch", "a"))
+
+
+EITHER = core("go", "switch", wires=[["a"], ["b"]], **BOTH | {"checkall": "false"})
+
+
+@pytest.mark.parametrize(
+    ("entries", "on_edge", "sites"),
+    [
+        (DIAMOND, "source", set()),
+        (DIAMOND, "go", {"central"}),
+        (DIAMOND, "go a b", {"central"}),
+        (DIAMOND, "go a b merge", {"edge", "central"}),
+        (DIAMOND, "merge", {"edge", "central"}),
+        ([EITHER, *DIAMOND[1:]], "go a b merge", set()),
+        (FORKS["outputs"], "go", {"edge", "central"}),
+        (FORKS["subroutine"], "go in a b back", {"edge", "central"}),
+        ([*TWO_FAILURES, CATCH | {"scope": ["b"]}], "go a b catch", {"edge", "central"}),
+    ],
+)
+def test_older_workers_get_no_partition_that_would_lose_copies(tmp_path, entries, on_edge, sites):
+    placed = []
+    for entry in (step("source", "go"), *entries, step("merge", "store"), store(tmp_path)):
+        site = "edge" if entry["id"] in ("source", *on_edge.split()) else "central"
+        placed.append(entry | {"vgd": {"placement": {"labels": {"site": site}}}})
+    parts = cut(on_tab(*placed), Placement()).partitions
+    demanding = [part for part in parts if COPY_IDS in needed_modules(part.entries)]
+    assert {part.placement.labels["site"] for part in demanding} == sites
+    assert COPY_IDS in installed_modules()
+
+
 def test_a_retry_through_a_catch_node_keeps_its_id(tmp_path):
     code = "assert 'error' in msg or msg['payload'] == 2\nreturn msg"
     work = core("work", "python", "merge", code=code)
@@ -197,5 +313,5 @@ def test_a_retry_through_a_catch_node_keeps_its_id(tmp_path):
 
 
 def test_a_partition_reads_every_kind_of_fork():
-    forks = Forks({"a"}, {"b"}, {"a", "b"}, {"switch": {0, 2}}, {"catch": {"a"}})
+    forks = Forks({"a"}, {"b"}, {"a", "b"}, {"switch": {0, 2}}, {"catch": {"a"}}, {"code"})
     assert find_forks({FORKS_ENTRY: forks.entry()}) == forks
