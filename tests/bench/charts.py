@@ -6,7 +6,7 @@ import math
 from collections.abc import Sequence
 from html import escape
 
-WIDTH, ROW, LABELS, MARGIN = 860, 24, 430, 90
+WIDTH, ROW, LABELS, MARGIN = 900, 24, 400, 120
 """In pixels: the chart, a row, the column of labels, and the room for a bar's text."""
 
 WIN, LOSS, TEXT = "#2e8b57", "#d9622b", "#7d8590"
@@ -17,7 +17,7 @@ def bar_chart(rows: Sequence[tuple[str, float, str]]) -> str:
     logs = [math.log(gain) for _, gain, _ in rows]
     low, high = min(0.0, *logs), max(0.0, *logs)
     left = LABELS + (MARGIN if low else 0)
-    scale = (WIDTH - MARGIN - left) / (high - low)
+    scale = (WIDTH - MARGIN - left) / (high - low or 1)
     axis, height = left - low * scale, ROW * len(rows)
     shapes = [f'<path d="M{axis:.0f} 0V{height}" stroke="{TEXT}"/>']
     for number, ((label, _, text), log) in enumerate(zip(rows, logs, strict=True)):

@@ -1,156 +1,128 @@
-"""The comparisons that lead the page, taken from the results of the other parts."""
+"""The comparisons that lead the results page, and the table in the project's README."""
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator
-from dataclasses import dataclass
-from pathlib import Path
-from typing import Any
+from fnmatch import fnmatchcase
 
 from charts import bar_chart
-from facts import origin
+from figures import Row
+from stored_run import Run
+from wording import amount, gain, table, verdict, verdict_range
 
-PARTS = (
-    *("burst", "lap", "functions", "contexts", "fanout", "splitjoin", "http", "mqtt", "tabs"),
-    *("start", "mesh-cores", "tpch", "tables", "cost-script", "cost-start", "sql"),
-    *("cost-project", "vectors-store", "vectors-peers"),
+Selection = tuple[tuple[str, str, str], ...]
+"""A part, a pattern for the name of its row, and the label in the overview."""
+
+FLOWS: Selection = (
+    ("burst", "change, chain of 10", "Ten change nodes, in a burst"),
+    ("burst", "JSONata, chain of 10", "Ten JSONata expressions, in a burst"),
+    ("lap", "change, chain of 10", "Ten change nodes, one message at a time"),
+    ("functions", "in a burst", "Ten JavaScript functions, in a burst"),
+    ("functions-modules", "chain of 1, one *", "A function that imports a module"),
+    ("fanout", "83 records", "One message to ten receivers"),
+    ("splitjoin", "100,000 items", "Splitting and joining 100,000 items"),
+    ("http", "50 at once", "An HTTP endpoint with 50 connections"),
+    ("mqtt", "QoS 1", "MQTT in and out with QoS 1"),
+    ("tabs", "1,000 tabs with a function, full deploy", "Deploying 1,000 tabs"),
+    ("start", "first response", "Starting to serve a flows file"),
+    ("cost-start", "*serve*", "Starting a full server, CPU time"),
+    ("cost-project", "CPU time", "A Node-RED project, CPU time"),
+    ("cost-project", "memory", "A Node-RED project, memory"),
+    ("pages", "CPU time*", "A live page, CPU time"),
+    ("pages", "memory", "A live page, memory"),
 )
-"""The parts that the comparisons come from."""
+DATA: Selection = (
+    ("tpch", "geometric mean*", "TPC-H, CPU time"),
+    ("cost-script", "1,000 rows*", "A script on 1,000 rows, CPU time"),
+    ("cost-script", "2,000,000 rows*", "A script on 2 million rows, CPU time"),
+    ("tables-csv", "written by polars, loaded", "Loading a CSV file, CPU time"),
+    ("api-load", "*", "Loading an API into PostgreSQL, CPU time"),
+    ("sql", "SQLite: 100,000 rows", "Reading 100,000 rows from SQLite"),
+    ("sql", "PostgreSQL: one row by key", "Reading one row from PostgreSQL"),
+    ("sql-tables", "PostgreSQL: Write to table", "Writing 100,000 rows to PostgreSQL"),
+    ("ai-rows", "chat", "A model call for each row, CPU time"),
+    ("vectors-faiss", "search without a filter", "Searching 100,000 vectors"),
+    ("vectors-chroma", "search without a filter", "Searching 100,000 vectors"),
+)
+CHARTS = {"results/flows.svg": ("flows", FLOWS), "results/data.svg": ("data", DATA)}
 
-BESIDE_NODE_RED = {
-    "burst-change-10": "10 *change* nodes, in bursts",
-    "lap-change-10": "the same, one message at a time",
-    "burst-change-jsonata-10": "10 JSONata expressions, in bursts",
-    "burst-function-10": "10 JavaScript functions, in bursts",
-    "burst-function-10-python": "the same in Python",
-    "lap-modules-1": "a function that imports a module, one message at a time",
-    "context-jsonata-3000": "a JSONata lookup in a function's context value, CPU time",
-    "fanout-1000": "one message to 10 receivers",
-    "splitjoin-100000": "*split* and *join* of 100,000 items",
-    "http-50": "an HTTP endpoint, 50 connections",
-    "mqtt-q1": "MQTT in and out, QoS 1",
-    "tabs-1000-function-deploy": "deploying a file of 1,000 tabs",
-    "start": "start to the first message",
+SUMMARY = {
+    "burst": ("Chains of ten core nodes on the Python engine, in bursts", {"* 10": "{}"}),
+    "functions": (
+        "Ten simple JavaScript functions on the Python engine",
+        {"in a burst": "{} in bursts", "one message at a time": "{} for single messages"},
+    ),
+    "http": ("An HTTP endpoint on the Python engine", {"* at once": "{}"}),
+    "cost-project": (
+        "Starting a Node-RED project of 25 functions and handling 200 MQTT messages",
+        {"CPU time": "{} in CPU time", "memory": "{} in memory"},
+    ),
+    "tpch": (
+        "TPC-H at scale 1, built from table nodes (CPU time without start-up)",
+        {"geometric mean*": "{} ({peer})"},
+    ),
+    "cost-script": (
+        "A whole script that reads, filters, groups and writes a table (CPU time)",
+        {"1,000 rows*": "{} on 1,000 rows", "2,000,000 rows*": "{} on 2 million"},
+    ),
 }
-
-_TPCH = "TPC-H at scale 1, CPU time of an average query"
-PAIRS = (
-    ("memory of a server", "Node-RED", "mesh", "resident memory, ", "1 process", "Node-RED"),
-    *(
-        (_TPCH, peer, "tables", "TPC-H, geometric mean: ", "flow", peer)
-        for peer in ("polars", "DuckDB")
-    ),
-    (
-        "a formula on 6 million floats",
-        "polars",
-        "tables",
-        "a formula on floats: ",
-        "flow",
-        "polars",
-    ),
-    ("streaming a CSV file", "pandas", "tables", "CSV of polars, streamed: ", "flow", "pandas"),
-    ("loading it", "pandas", "tables", "CSV of polars, loaded: ", "flow", "pandas"),
-    *(
-        (task, peer, "cost", f"{task}: ", "VGD", peer)
-        for task, peer in (
-            ("a script on 1,000 rows", "pandas"),
-            ("a script on 2,000,000 rows", "pandas"),
-            ("vgd serve, to its first answer", "Node-RED"),
-            ("a Node-RED project, start and 200 messages", "Node-RED"),
-            ("that project's memory", "Node-RED"),
-        )
-    ),
-    ("100,000 rows from SQLite", "apsw", "sql", "SQLite: 100,000 rows, ", "node", "library"),
-    (
-        "writing 100,000 rows to PostgreSQL",
-        "pandas",
-        "sql",
-        "PostgreSQL: write 100,000 rows, ",
-        "Write to table",
-        "pandas to_sql",
-    ),
-    (
-        "one row from PostgreSQL",
-        "psycopg",
-        "sql",
-        "PostgreSQL: one row by key, ",
-        "node",
-        "library",
-    ),
-)
-"""Task, peer, file, the start of two rows' names, and the ends of ours and the peer's."""
+"""The README's rows by part: the task, and a phrase for the rows that match each pattern."""
 
 
-@dataclass(frozen=True, slots=True)
-class Comparison:
-    """One task on VGD and on a peer; ``row`` has the commit."""
-
-    task: str
-    peer: str
-    ours: float
-    theirs: float
-    unit: str
-    row: dict[str, Any]
-
-    @property
-    def gain(self) -> float:
-        """How many times better VGD does; below 1 for a loss."""
-        return self.ours / self.theirs if self.unit.endswith("/s") else self.theirs / self.ours
-
-    @property
-    def verdict(self) -> str:
-        """How VGD does, in words."""
-        gain = self.gain
-        better, worse = ("smaller", "larger") if self.unit == "MiB" else ("faster", "slower")
-        return f"{gain:.2g}x {better}" if gain >= 1 else f"**{1 / gain:.2g}x {worse}**"
+def select(run: Run, part: str, pattern: str) -> list[Row]:
+    return [row for row in run.parts.get(part, []) if fnmatchcase(row.name, pattern)]
 
 
-def _comparisons(folder: Path) -> Iterator[Comparison]:
-    def report(name: str) -> Any:
-        return json.loads((folder / f"{name}.json").read_text("utf-8"))
-
-    def rows(name: str) -> dict[str, Any]:
-        return {row["name"]: row for row in report(name)["rows"]}
-
-    for name, task in BESIDE_NODE_RED.items():
-        row = rows("nodered")[name]
-        yield Comparison(task, "Node-RED", row["vgd"], row["node_red"], row["unit"], row)
-    for task, peer, file, start, *ends in PAIRS:
-        ours, theirs = (rows(file)[start + end] for end in ends)
-        yield Comparison(task, peer, ours["value"], theirs["value"], ours["unit"], ours)
-    engines = report("vectors")["searches"]["100,000 x 384"]
-    for peer in ("chroma", "faiss"):
-        ours, theirs = (engines[name]["all"]["p50_ms"] for name in ("VGD", peer))
-        yield Comparison("search in 100,000 vectors", peer, ours, theirs, "ms", engines["VGD"])
-
-
-def charts(folder: Path) -> dict[str, str]:
-    """Return the charts of the results in a folder, by file name."""
-    rows: dict[str, list[tuple[str, float, str]]] = {"flows.svg": [], "data.svg": []}
-    for each in _comparisons(folder):
-        is_flow = each.peer == "Node-RED"
-        label = each.task.replace("*", "") + ("" if is_flow else f" ({each.peer})")
-        rows["flows.svg" if is_flow else "data.svg"].append(
-            (label, each.gain, each.verdict.strip("*"))
-        )
-    return {name: bar_chart(bars) for name, bars in rows.items()}
-
-
-def table(folder: Path) -> str:
-    """Return the comparisons of the results in a folder as Markdown."""
-    comparisons = list(_comparisons(folder))
-    cpu = comparisons[0].row["cpu"]
-    lines = [
-        f"On {cpu}. Each pair was measured in one run. Losses are in bold.",
-        "",
-        "| task | peer | peer's result | VGD's result | VGD is | commit |",
-        "| --- | --- | --- | --- | --- | --- |",
+def _labeled(run: Run, selection: Selection) -> list[tuple[str, Row]]:
+    return [
+        (label, row) for part, pattern, label in selection for row in select(run, part, pattern)
     ]
-    for each in comparisons:
-        values = (
-            f"{float(f'{value:.3g}'):,.10g} {each.unit}" for value in (each.theirs, each.ours)
-        )
-        cells = each.task, each.peer, *values, each.verdict, origin([each.row], cpu)
-        lines.append(f"| {' | '.join(cells)} |")
-    return "\n".join(lines)
+
+
+def charts(run: Run) -> dict[str, str]:
+    """Return the charts for which a run has figures, by file name."""
+    pictures = {}
+    for file, (_, selection) in CHARTS.items():
+        bars = [
+            (f"{label} ({row.peer})", gain(row), verdict(row).strip("*"))
+            for label, row in _labeled(run, selection)
+        ]
+        if bars:
+            pictures[file] = bar_chart(bars)
+    return pictures
+
+
+def section(run: Run) -> Iterator[str]:
+    """Yield the Markdown blocks of the overview."""
+    if not charts(run):
+        return
+    yield "## Overview"
+    yield (
+        "The charts have a logarithmic scale. The large gains over Node-RED are those of tabs that "
+        "[run on the Python engine](../../notebooks/reference/node-red.md#which-engine-runs-a-tab)."
+        " Existing Node-RED projects usually run in Node-RED's own runtime instead."
+    )
+    for file, (subject, selection) in CHARTS.items():
+        lines = []
+        for label, row in _labeled(run, selection):
+            theirs = f"{row.peer}: {amount(row.peer_value, row.unit)}"
+            lines.append((label, amount(row.value, row.unit), theirs, verdict(row)))
+        if lines:
+            yield f"![VGD beside its peers for {subject}. The table below has the values.]({file})"
+            yield table(["Task", "VGD", "Peer", "VGD is"], lines)
+
+
+def summary(run: Run) -> str:
+    """Return the README's table, with the parts that a run has measured."""
+    lines = []
+    for part, (task, phrases) in SUMMARY.items():
+        peers = list(dict.fromkeys(row.peer for row in run.parts.get(part, [])))
+        results = []
+        for pattern, phrase in phrases.items():
+            for peer in peers:
+                rows = [row for row in select(run, part, pattern) if row.peer == peer]
+                if rows:
+                    results.append(phrase.format(verdict_range(rows), peer=peer))
+        if results:
+            lines.append((task, ", ".join(peers), ", and ".join(results)))
+    return table(["Task", "Compared with", "VGD is"], lines)

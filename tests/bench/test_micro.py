@@ -1,11 +1,11 @@
 """The micro-benchmarks run, and cover what is promised."""
 
-import json
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+import stored_run
 
 HERE = Path(__file__).parent
 PROMISED = {
@@ -33,16 +33,15 @@ def test_the_hop_the_clone_each_typed_input_and_each_hot_node_have_a_figure(tmp_
     command += ["--output", str(tmp_path)]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
-    report = json.loads((tmp_path / "micro.json").read_text("utf-8"))
-    assert report["machine"]["cores"] >= 1
-    rows = {row["name"]: row for row in report["rows"]}
+    rows = {row.name: row for row in stored_run.read(tmp_path).parts["micro"]}
     promised = {
         f"{group}-{name}".rstrip("-") for group, names in PROMISED.items() for name in names
     }
     assert promised <= set(rows)
     for row in rows.values():
-        assert row["unit"] == "ns"
-        assert 0 < row["quartile_1"] <= row["median"] <= row["quartile_3"]
+        assert row.unit == "ns"
+        assert row.value > 0
+        assert row.samples >= 2
 
 
 def test_a_test_run_does_not_collect_them(pytestconfig):

@@ -1,17 +1,13 @@
-"""The comparison with Node-RED: the flows in Python, the rows, the table."""
-
-import json
+"""The comparison with Node-RED: its flows, their Python versions and its rows."""
 
 import pytest
+from figures import Row
+from nodered.contest import rows_of
 from nodered.flow_files import names, read, tabs, with_broker, with_change
 from nodered.python_bodies import BODIES, in_python, with_python
-from nodered.rows import Results, Row, put_table, row, table
 
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.checks.validation import check
-
-MACHINE = {"cpu": "C", "cores": 2, "python": "3.11", "node": "24", "node_red": "5.0.7"}
-MACHINE |= {"commit": "abc"}
 
 
 @pytest.mark.parametrize("name", names(""))
@@ -73,62 +69,9 @@ def test_a_broker_of_ones_own_changes_port_and_topics():
     ]
 
 
-@pytest.mark.parametrize(("unit", "ratio"), [("hops/s", 4.0), ("ms", 0.25), ("KiB/tab", 0.25)])
-def test_a_ratio_above_one_is_better_for_every_unit(unit, ratio):
-    assert row("x", unit, 10.0, 40.0) == Row("x", unit, 10.0, 40.0, ratio)
-
-
-def test_results_keep_rows_that_are_not_measured_again(tmp_path):
-    path = tmp_path / "nodered.json"
-    Results(path).add([row("a", "ms", 1, 2), row("b", "ms", 1, 2)], MACHINE)
-    Results(path).add([row("b", "ms", 4, 2)], MACHINE | {"commit": "def"})
-    report = json.loads(path.read_text("utf-8"))
-    assert set(report) == {"machine", "rows"}
-    rows = [(each["name"], each["ratio"], each["commit"]) for each in report["rows"]]
-    assert rows == [("a", 0.5, "abc"), ("b", 2.0, "def")]
-
-
-def test_a_goal_without_rows_is_shown_as_not_measured():
-    assert "| start to the first message | 1x | not measured |" in table([], MACHINE)
-
-
-def test_the_table_shows_the_worst_and_the_best_row_of_a_goal():
-    rows = [
-        row("fanout-100", "messages/s", 1, 2.5),
-        row("fanout-1000", "messages/s", 1, 30),
-        row("fanout-100-python", "messages/s", 1, 4),
+def test_both_versions_of_a_flow_are_compared_with_the_median_of_node_red():
+    values = {"node-red": {"": [1, 2, 9]}, "vgd": {"": [3, 4, 9]}, "vgd-python": {"": [5, 6, 9]}}
+    assert list(rows_of("chain", "s", values)) == [
+        Row("chain", "s", 4, 3, "Node-RED", 2),
+        Row("chain (VGD's functions in Python)", "s", 6, 3, "Node-RED", 2),
     ]
-    assert "| 3x | 2.5 to 30, reached by 1 of 2 | 4, reached |" in table(rows, MACHINE)
-
-
-def test_a_goal_in_absolute_figures_is_judged_by_them():
-    rows = [row("lat3-p50", "us", 20, 25), row("lat3-p50-python", "us", 20, 5)]
-    assert "| < 20 us | 25, missed | 5, reached |" in table(rows, MACHINE)
-
-
-def test_python_functions_have_a_goal_of_their_own():
-    rows = [
-        row("burst-function-10", "hops/s", 1, 4),
-        row("burst-function-10-python", "hops/s", 1, 4),
-    ]
-    assert "| 5x, 3x | 4, missed | 4, reached |" in table(rows, MACHINE)
-
-
-def test_the_table_goes_between_the_marks_and_leaves_the_rest(tmp_path):
-    readme = tmp_path / "README.md"
-    marks = "<!-- bench: make bench writes this -->\nold\n<!-- /bench -->\n"
-    readme.write_text(f"# Title\n\n{marks}\nmore\n", "utf-8")
-    put_table(readme, "new")
-    text = readme.read_text("utf-8")
-    assert text.startswith("# Title\n")
-    assert text.endswith("\nmore\n")
-    assert "old" not in text
-    put_table(readme, "new")
-    assert readme.read_text("utf-8") == text
-
-
-def test_a_readme_without_marks_is_refused(tmp_path):
-    readme = tmp_path / "README.md"
-    readme.write_text("# Title\n", "utf-8")
-    with pytest.raises(ValueError, match="saw no"):
-        put_table(readme, "new")

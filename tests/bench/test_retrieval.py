@@ -1,13 +1,9 @@
-"""The retrieval benchmark scores correctly, and the page shows its results."""
+"""The retrieval benchmark scores correctly."""
 
 import json
-from pathlib import Path
 
 import pytest
-from retrieval import datasets
-from retrieval.command import PARTS, measure_retrieval, table
-
-HERE = Path(__file__).parent
+from retrieval import command, datasets
 
 
 def test_ndcg_matches_a_calculation_by_hand():
@@ -22,13 +18,11 @@ def test_a_folder_in_the_format_of_xquad_is_measured(tmp_path, monkeypatch):
     paragraphs = [{"context": text, "qas": [{"question": pairs[text]}]} for text in pairs]
     (tmp_path / "xquad.en.json").write_text(json.dumps({"data": [{"paragraphs": paragraphs}]}))
     monkeypatch.setenv("XQUAD_FOLDER", str(tmp_path))
-    monkeypatch.setitem(PARTS, "retrieval-tuning", {"English": "en"})
+    monkeypatch.setattr(command, "TUNING", {"English": "en"})
     monkeypatch.setattr(datasets, "CACHE", tmp_path)
-    measure_retrieval(PARTS, quick=True, output=tmp_path / "rows.json", readme=None)
-    (row,) = json.loads((tmp_path / "rows.json").read_text()).values()
-    assert (row["bm25"], row["hybrid"], row["goal"]) == (1, 1, 0.98)
+    *_, row = command.tuning_rows(1, quick=False)
+    assert (row.name, row.value, row.peer_value, row.failure) == ("XQuAD English, hybrid", 1, 1, "")
 
-
-def test_the_page_shows_the_committed_results():
-    rows = json.loads((HERE / "results/retrieval.json").read_text("utf-8"))
-    assert table(rows) in (HERE / "RESULTS.md").read_text("utf-8")
+    monkeypatch.setattr(command, "MARGIN", -0.1)
+    *_, row = command.tuning_rows(1, quick=False)
+    assert row.failure == "1.0 is below the minimum of 1.1"

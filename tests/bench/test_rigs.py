@@ -5,12 +5,12 @@ A rig asserts what must hold while it measures. Its times are not judged here, o
 
 from __future__ import annotations
 
-import json
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+import stored_run
 from mesh.machines import is_possible
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(3600)]
@@ -20,8 +20,7 @@ def measure(folder: Path, part: str, *options: str) -> dict[str, float]:
     """Run a part of the benchmark and return its figures by name."""
     command = [sys.executable, Path(__file__).with_name("run.py"), "--only", part, *options]
     subprocess.run([*command, "--output", folder], check=True)
-    (report,) = folder.glob("*.json")
-    return {row["name"]: row["value"] for row in json.loads(report.read_text("utf-8"))["rows"]}
+    return {row.name: row.value for row in stored_run.read(folder).parts[part]}
 
 
 @pytest.mark.skipif(not is_possible(), reason="needs network namespaces, nft and etcd")

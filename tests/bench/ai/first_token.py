@@ -1,8 +1,4 @@
-"""What a chat node adds to the time to the first token, over the provider's own SDK.
-
-Both ask the scripted server of the tests, which answers at once from a process of its own. They
-take turns with the same conversation, and each pair gives one difference.
-"""
+"""What a chat node adds to the time to the first token, over the provider's own SDK."""
 
 from __future__ import annotations
 
@@ -13,13 +9,12 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from goals import Row, middle_of
+from figures import Row, middle_of
 
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.model import FlowDocument, installed
 
-GOAL_MS = 2.5
 WARM_UP = 25
 """Questions that do not count: imports, connections, and filling the session."""
 
@@ -28,7 +23,12 @@ SERVER = Path(__file__).parents[2] / "tools" / "model_server.py"
 
 
 def first_token_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Measure single questions to both kinds of API, and a session that is full."""
+    """Time to the first token.
+
+    A *chat* node and the provider's SDK take turns to send the same conversation to a local server
+    that answers at once. The figure is the elapsed time that the node adds before the first token.
+    The first 25 questions do not count.
+    """
     count = 10 if quick else 100 * repetitions
     with subprocess.Popen([sys.executable, SERVER], stdout=subprocess.PIPE, text=True) as server:
         try:
@@ -39,7 +39,7 @@ def first_token_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
                 ("OpenAI's SDK, 20 exchanges", "compatible", 20),
             ):
                 more_ms = asyncio.run(_differences_ms(url, provider, memory, count))
-                yield middle_of(f"first token, chat over {name}", "ms", GOAL_MS, more_ms)
+                yield middle_of(f"added to {name}", "ms", more_ms)
         finally:
             server.kill()
 

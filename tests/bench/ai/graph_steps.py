@@ -1,10 +1,4 @@
-"""What a step of a graph costs in a flow, over the same step in plain LangGraph.
-
-Both run a chain of ten steps that add one to a number, a thread for each message, in turns; the
-time of a whole message counts, so the flow also pays for its start node and its thread. Plain
-LangGraph has coroutines as nodes, its fastest kind, and the same durability: in memory with
-``InMemorySaver``, on the disk with ``AsyncSqliteSaver`` beside a flow that has a state file.
-"""
+"""What a step of a graph costs in a flow, over the same step in plain LangGraph."""
 
 from __future__ import annotations
 
@@ -17,14 +11,13 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, TypedDict
 
-from goals import Row, middle_of
+from figures import Row, beside
 
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.services.contexts import FilePersister
 
-GOAL = 1.3
 STEPS = 10
 WARM_UP = 10
 CODE = 'msg["payload"] += 1\nreturn msg'
@@ -37,13 +30,21 @@ class State(TypedDict):
 
 
 def graph_step_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Measure both durabilities, in memory and on the disk."""
+    """A step of a graph.
+
+    A flow and plain LangGraph take turns to run ten steps that each add one to a number. The figure
+    is a tenth of a whole message's elapsed time. LangGraph has coroutines as nodes, which are its
+    fastest kind. VGD always writes checkpoints through SQLite. LangGraph uses `AsyncSqliteSaver` on
+    disk, and in memory the cheaper `InMemorySaver`.
+    """
     count = 5 if quick else 40 * repetitions
     for durability, is_on_disk in itertools.product(("exit", "step"), (False, True)):
         with tempfile.TemporaryDirectory() as folder:
             pairs = asyncio.run(_pairs_s(durability, Path(folder) if is_on_disk else None, count))
         name = f"checkpoints at {durability}, {'on disk' if is_on_disk else 'in memory'}"
-        yield middle_of(f"graph step, {name}", "x LangGraph", GOAL, [a / b for a, b in pairs])
+        our_ms = [1e3 * ours / STEPS for ours, _ in pairs]
+        their_ms = [1e3 * theirs / STEPS for _, theirs in pairs]
+        yield beside(name, "ms", our_ms, "LangGraph", their_ms)
 
 
 def _flow(durability: str) -> FlowDocument:

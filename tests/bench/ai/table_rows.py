@@ -1,9 +1,4 @@
-"""The CPU time for each row of a table, in a model node and in LangChain's ``batch``.
-
-Both send four requests at a time to the scripted server of the tests, which runs in its own process
-and repeats each row's text. They take turns, always with new texts, so nothing comes from a cache.
-The node's time includes writing the disk cache and building the result table.
-"""
+"""The CPU time for each row of a table, in a model node and in LangChain's ``batch``."""
 
 from __future__ import annotations
 
@@ -16,7 +11,7 @@ import uuid
 from collections.abc import Iterator
 from pathlib import Path
 
-from goals import NO_GOAL, Row, middle_of
+from figures import Row, beside
 
 from ai.first_token import SERVER
 
@@ -24,7 +19,13 @@ TEXT = "The parcel that I ordered last week has still not arrived"
 
 
 def table_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Measure text answers and structured ones."""
+    """A model call for each row.
+
+    A model node and LangChain's `batch` take turns to process 200 new rows, four at a time, against
+    a local server with OpenAI's API that answers at once. The figure is the client's CPU time per
+    row. The node's time includes writing its disk cache and building the result table, whereas
+    LangChain has no cache.
+    """
     count = 10 if quick else 200
     with (
         tempfile.TemporaryDirectory() as folder,
@@ -34,9 +35,7 @@ def table_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             url = server.stdout.readline().strip()
             for kind in ("chat", "structured output"):
                 ours, theirs = zip(*_pairs_ms(url, folder, kind, count, repetitions), strict=True)
-                peer = middle_of(f"CPU per row, {kind}, LangChain's batch", "ms", NO_GOAL, theirs)
-                yield middle_of(f"CPU per row, {kind}", "ms", peer.value, ours)
-                yield peer
+                yield beside(kind, "ms", ours, "LangChain", theirs)
         finally:
             server.kill()
 

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from itertools import pairwise
 from pathlib import Path
 
-from goals import NO_GOAL, Measure, Row, single
+from figures import Measure, Row
 from patience import PATIENCE_S
 
 from assistant.tasks import FILES, TASKS, Task
@@ -79,7 +79,17 @@ def attempt(task: Task, model: dict, folder: Path) -> str:
 
 
 def score_rows(repetitions: int, *, quick: bool) -> Iterator[Row]:
-    """Yield the number of solved tasks, in all and of each kind. Each task gets one attempt."""
+    """Tasks that the Assistant solves.
+
+    The model that is set up for the Assistant gets the 30 tasks in `assistant/tasks.py`. A task is
+    solved if the accepted flow, run in the sandbox, turns its input into exactly the expected
+    output without errors. Each task gets one attempt at temperature 0, with one repair. Only the
+    tasks that fix a run share sample values and error messages.
+
+    The tasks are small, with one to four nodes to write. A language model wrote them, as well as
+    the prompt's examples, which are of the same kinds. The first four were used to develop the
+    editing tool. Explanations are not scored.
+    """
     model = next(iter(available_models(Flow())), {})
     if not model.get("model"):
         print("Not measured: set VGD_ASSISTANT_MODEL, and VGD_ASSISTANT_PROVIDER or _URL.")
@@ -90,10 +100,9 @@ def score_rows(repetitions: int, *, quick: bool) -> Iterator[Row]:
             reason = attempt(task, model | {"temperature": 0}, Path(folder))
         solved[task.kind] += not reason
         print(f"{'failed' if reason else 'solved'}: {task.request} {reason:.200}", flush=True)
-    yield single(f"{model['model']}: all tasks", f"of {len(tasks)}", NO_GOAL, solved.total())
+    yield Row(f"{model['model']}: all tasks", f"of {len(tasks)}", solved.total())
     for kind, count in Counter(task.kind for task in tasks).items():
-        yield single(f"{model['model']}: {kind}", f"of {count}", NO_GOAL, solved[kind])
+        yield Row(f"{model['model']}: {kind}", f"of {count}", solved[kind])
 
 
 PARTS: dict[str, Measure] = {"assistant": score_rows}
-ABOUT = "Solved tasks."

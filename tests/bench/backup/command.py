@@ -1,8 +1,4 @@
-"""``vgd backup`` and ``vgd restore`` of a hub, beside ``tar`` with the same compression.
-
-The usual hub has 15 spaces, each with 10 jobs, 200 runs with an executed notebook of 40 kB and a
-log, a store, 2 MB of series and 2 MB of data that does not compress. The large one has 150 spaces.
-"""
+"""``vgd backup`` and ``vgd restore`` of a hub, beside ``tar`` with the same compression."""
 
 from __future__ import annotations
 
@@ -22,7 +18,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 
-from goals import NO_GOAL, Measure, Row, middle_of
+from figures import Measure, Row, beside, middle_of
 
 from vgd_kernel.features.hub.spaces.hub_note import HubNote, write_note
 from vgd_kernel.features.jobs.model import Job, JobRun
@@ -94,22 +90,34 @@ def _rows_of(spaces: int, laps: int, *, with_tar: bool) -> Iterator[Row]:
                 times["tar -x"].append(_timed(folder, "tar", "-xzf", "peer"))
                 shutil.rmtree(folder / "new")
     size = f"{len(sizes):,} files, {sum(sizes) / 1e6:,.0f} MB"
-    for what, pairs in times.items():
-        yield middle_of(f"{what}: {size}", "s", NO_GOAL, [wall for wall, _ in pairs])
-        yield middle_of(f"{what}: {size}, CPU", "s", NO_GOAL, [cpu for _, cpu in pairs])
+    for command, peer in (("backup", "tar -c"), ("restore", "tar -x")):
+        for index, clock in enumerate(("elapsed time", "CPU time")):
+            title = f"{command} of {size}, {clock}"
+            ours = [pair[index] for pair in times[command]]
+            if with_tar:
+                yield beside(title, "s", ours, "tar", [pair[index] for pair in times[peer]])
+            else:
+                yield middle_of(title, "s", ours)
 
 
 def usual_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Measure the usual hub."""
+    """Backing up a hub.
+
+    The hub has 15 spaces. Each has 10 jobs, 200 runs with a notebook of 40 kB and a log, 2 MB of
+    time series and 2 MB of data that does not compress. `vgd backup` and `vgd restore` are timed as
+    whole commands, and `tar` uses the same compression.
+    """
     return _rows_of(2 if quick else SPACES, min(repetitions, 3), with_tar=True)
 
 
 def large_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Measure ten times as much, once."""
+    """Backing up a large hub.
+
+    `vgd backup` and `vgd restore` are timed as whole commands, on 150 spaces like those of
+    `backup-usual`.
+    """
     return _rows_of(4 if quick else 10 * SPACES, 1, with_tar=False)
 
 
 PARTS: dict[str, Measure] = {"backup-usual": usual_rows, "backup-large": large_rows}
 """Part to what measures it."""
-
-ABOUT = "Whole commands, Python's start included, on {machine[cpu]}, {machine[cores]} cores."

@@ -1,58 +1,63 @@
-"""Measures the canvas in headless Chromium, prints a table, writes the file and the README's."""
+"""The parts that measure the canvas in headless Chromium."""
 
 from __future__ import annotations
 
-import sys
-from collections.abc import Callable, Collection, Iterator
-from itertools import chain
-from pathlib import Path
+from collections.abc import Iterator
+from contextlib import contextmanager
 
-from facts import commit, machine
-from goals import Row, put_table, show, table, write
+import programs
+from figures import Measure, Row
+from lab_driver import CHROMIUM_FLAGS, browser_path
+from playwright.sync_api import Browser, sync_playwright
 
-PARTS = ("canvas-page", "canvas-lab", "lab-start")
-
-ABOUT = (
-    "Headless {browser} without a GPU on {machine[cpu]}, {machine[cores]} cores; 95th percentiles "
-    "of frames, edits and interactions."
-)
+from canvas import lab, page, start
 
 
-def measure_canvas(
-    parts: Collection[str], *, quick: bool, output: Path, readme: Path | None
-) -> int:
-    """Measure some of `PARTS`; return 1 when there is no browser.
-
-    Args:
-        parts: What to measure.
-        quick: Less of everything.
-        output: File of the rows.
-        readme: Gets the table; None leaves it alone.
-    """
-    from lab_driver import CHROMIUM_FLAGS, browser_path
-    from playwright.sync_api import Browser, sync_playwright
-
-    from canvas.lab import lab_rows
-    from canvas.page import page_rows
-    from canvas.start import start_rows
-
-    path = browser_path()
-    if path is None:
-        print("no Chromium; run: python tests/tools/programs.py chromium", file=sys.stderr)
-        return 1
-    measures: dict[str, Callable[[Browser], Iterator[Row]]] = {
-        "canvas-page": lambda browser: page_rows(browser, quick=quick),
-        "canvas-lab": lambda browser: lab_rows(browser, quick=quick),
-        "lab-start": lambda browser: start_rows(browser, quick=quick),
-    }
+@contextmanager
+def _chromium() -> Iterator[Browser]:
+    programs.install("chromium")
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=path, args=CHROMIUM_FLAGS)
-        found = (measures[part](browser) for part in PARTS if part in parts)
-        rows = show("the canvas", chain.from_iterable(found))
-        about = {"machine": machine(), "browser": f"Chromium {browser.version}"}
-        browser.close()
-    write(output, {**about, "commit": commit()}, rows)
-    print(f"\nwritten to {output}")
-    if readme is not None:
-        put_table(readme, "canvas", table(output, "the canvas", ABOUT))
-    return 0
+        yield playwright.chromium.launch(executable_path=browser_path(), args=CHROMIUM_FLAGS)
+
+
+def page_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Large flows on the canvas.
+
+    The widget runs on a page of its own, of 1,400 by 900 pixels, in headless Chromium without a
+    GPU. A script pans, zooms and drags, first in the opening view and then zoomed out. These
+    figures are the 95th percentile of the time between frames, where 16.7 ms is the full rate of 60
+    frames a second. The size is that of the first bundle.
+    """
+    with _chromium() as browser:
+        yield from page.page_rows(browser, quick=quick)
+
+
+def lab_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Editing in JupyterLab.
+
+    Headless Chromium without a GPU edits flows in a notebook. The times are 95th percentiles: from
+    an arrow key until Python sees the move, from applying a form until the cell's code changes, and
+    from a click or a key until the next frame while a flow runs.
+
+    Profile: The page's main thread limits how soon the code changes, because the kernel's reply
+    waits while the form closes and frames are drawn in software.
+    """
+    with _chromium() as browser:
+        yield from lab.lab_rows(browser, quick=quick)
+
+
+def start_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Starting JupyterLab.
+
+    The figure is the elapsed time from `make lab` in an installed checkout until a click in
+    headless Chromium has selected a node of a flow file.
+    """
+    with _chromium() as browser:
+        yield from start.start_rows(browser, repetitions)
+
+
+PARTS: dict[str, Measure] = {
+    "canvas-page": page_rows,
+    "canvas-lab": lab_rows,
+    "lab-start": start_rows,
+}

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import nbformat
-from goals import Row, single, worst_of
+from figures import Row, worst_of
 from lab_driver import (
     Lab,
     make_lab,
@@ -125,10 +125,8 @@ def _edits(browser: Browser, server: Lab, count: int) -> Iterator[Row]:
     seen = json.loads(output_text(page, 1))[before:]
     assert len(seen) == len(typed), (len(seen), len(typed))
     times = [arrived - made for made, arrived in zip(typed, seen, strict=True)]
-    yield worst_of("an edit reaches Python", "ms", 50, times)
-    yield single(
-        "growth of a saved notebook, excluding its SVG", "kB", 2, _growth(page, server, name)
-    )
+    yield worst_of("an edit reaches Python", "ms", times)
+    yield Row("growth of a saved notebook, excluding its SVG", "kB", _growth(page, server, name))
     page.close()
 
 
@@ -144,7 +142,7 @@ def _code_changes(browser: Browser, server: Lab, count: int) -> Row:
     times = page.evaluate("window.written")
     assert len(times) == count, times
     page.close()
-    return worst_of("an action changes the code, 50 nodes", "ms", 100, times)
+    return worst_of("an action changes the code, 50 nodes", "ms", times)
 
 
 def _growth(page: Page, server: Lab, name: str) -> float:
@@ -177,7 +175,7 @@ def _busy(browser: Browser, server: Lab, count: int) -> Iterator[Row]:
     quick = [16.0] * max(0, 2 * count - len(slow))
     run_cell(page, 2)
     rate = float(output_text(page, 2))
-    yield worst_of(f"interaction at {RATE:,} messages/s", "ms", 100, [*slow, *quick])
+    yield worst_of(f"interaction at {RATE:,} messages/s", "ms", [*slow, *quick])
     assert rate > 0.9 * RATE, f"the flow made {rate:.0f} messages/s; expected {RATE}"
     page.close()
 

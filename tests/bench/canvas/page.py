@@ -7,7 +7,7 @@ import gzip
 from collections.abc import Iterator
 from pathlib import Path
 
-from goals import Row, single, worst_of
+from figures import Row, worst_of
 from playwright.sync_api import Browser, Page, Route
 
 from canvas.flows import large_flow
@@ -19,11 +19,8 @@ HERE = Path(__file__).parent
 STATIC = HERE.parents[2] / "vgd_kernel/notebook/static"
 SIZE = {"width": 1400, "height": 900}
 ADDRESS = "http://canvas.invalid/page.html"
-FRAME_MS = 33.0
 SETTLE_MS = 700
-
-OPENING_MS = {1_000: 1_500.0, 5_000: 5_000.0}
-"""Nodes of a flow to the time in which it has to be open."""
+NODES = (1_000, 5_000)
 
 VIEWS = {"": "", ", all in view": "fit()"}
 """How a flow is looked at: as it opens, and so far away that all of it (or the most) is visible."""
@@ -32,11 +29,11 @@ VIEWS = {"": "", ", all in view": "fit()"}
 def page_rows(browser: Browser, *, quick: bool) -> Iterator[Row]:
     """Measure the page; needs the built widget."""
     size = len(gzip.compress((STATIC / "widget.js").read_bytes())) / 1000
-    yield single("size of the widget, gzipped", "kB", 250, size)
-    for nodes, goal_ms in OPENING_MS.items():
+    yield Row("size of the widget, gzipped", "kB", size)
+    for nodes in NODES:
         page = browser.new_page(viewport=SIZE)  # type: ignore[arg-type]  # a TypedDict
         page.route("**/*", _serve)
-        yield single(f"open {nodes:,} nodes", "ms", goal_ms, _open(page, nodes))
+        yield Row(f"open {nodes:,} nodes", "ms", _open(page, nodes))
         page.wait_for_timeout(SETTLE_MS)
         for view, command in VIEWS.items():
             if command:
@@ -44,7 +41,7 @@ def page_rows(browser: Browser, *, quick: bool) -> Iterator[Row]:
             for gesture in ("pan", "zoom", "drag"):
                 name = f"{gesture} {nodes:,} nodes{view}"
                 times = page.evaluate(f"{gesture}({60 if quick else 240})")
-                yield worst_of(name, "ms a frame", FRAME_MS, times)
+                yield worst_of(name, "ms a frame", times)
                 page.wait_for_timeout(SETTLE_MS)
         page.close()
 

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from goals import Row, middle_of
+from figures import Row, middle_of
 from patience import PATIENCE_S
 from playwright.sync_api import Browser
 from ports import free_port
@@ -25,11 +25,11 @@ MARK = "JupyterLab: "
 """Begin of the line by which `make lab` tells where it is."""
 
 
-def start_rows(browser: Browser, *, quick: bool) -> Iterator[Row]:
+def start_rows(browser: Browser, repetitions: int) -> Iterator[Row]:
     """Measure calls after the first one, which installs."""
     subprocess.run(["make", ".venv/stamps/install"], cwd=ROOT, check=True, capture_output=True)
-    taken = [_start(browser) for _ in range(1 if quick else 5)]
-    yield middle_of("from `make lab` to an interactive canvas", "s", 6, taken)
+    taken = [_start(browser) for _ in range(repetitions)]
+    yield middle_of("from `make lab` to an interactive canvas", "s", taken)
 
 
 def _start(browser: Browser) -> float:

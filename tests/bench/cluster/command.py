@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from faults.command import fault_rows
-from goals import Measure
+from figures import Measure
 
 from cluster.deploying import deploying_rows
 from cluster.edge import edge_rows
@@ -18,8 +18,3 @@ PARTS: dict[str, Measure] = {
     "faults": fault_rows,
 }
 """Part to what measures it."""
-
-ABOUT = (
-    "Medians on {machine[cpu]}, {machine[cores]} cores, Python {machine[python]}: server and "
-    "workers are processes of this one machine."
-)

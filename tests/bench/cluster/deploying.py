@@ -7,22 +7,25 @@ from collections.abc import Iterator
 from time import perf_counter
 from typing import Any
 
-from goals import Row, middle_of
+from figures import Row, middle_of
 from waiting import until
 
 from cluster.platform import own_cluster
 
 WORKERS = 2
-GOALS_S = {100: 2.0, 1000: 15.0}
-"""How many flows are deployed, to the seconds until all of them run."""
+FLOWS = (100, 1000)
 
 
 def deploying_rows(repetitions: int, *, quick: bool) -> Iterator[Row]:
-    """Measure 100 and 1,000 flows, each deployed under a name of its own, all at once."""
-    for count, goal_s in GOALS_S.items():
+    """Deploying many flows at once.
+
+    The deployment service gets all flows at once, without the REST API, and the clock stops when
+    all of them run. Their functions are in Python.
+    """
+    for count in FLOWS:
         wanted = count // 10 if quick else count
         taken = [asyncio.run(_deploy(wanted)) for _ in range(repetitions)]
-        yield middle_of(f"deploy {wanted:,} flows on {WORKERS} workers", "s", goal_s, taken)
+        yield middle_of(f"deploy {wanted:,} flows on {WORKERS} workers", "s", taken)
 
 
 async def _deploy(count: int) -> float:

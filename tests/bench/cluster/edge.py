@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import psutil
-from goals import Row, middle_of
+from figures import Row, middle_of
 from ports import free_port
 from processes import Processes
 from waiting import until
@@ -31,12 +31,15 @@ REST_S = 2.0
 
 
 def edge_rows(repetitions: int, *, quick: bool) -> Iterator[Row]:
-    """Measure the memory of a worker that has joined, and the time for its imports."""
+    """An idle worker.
+
+    Memory is read two seconds after a worker has joined. Its imports are timed in a new process.
+    """
     sizes = [asyncio.run(_idle_mb()) for _ in range(repetitions)]
-    yield middle_of("memory of an idle edge worker", "MB", 120, sizes)
+    yield middle_of("memory of an idle edge worker", "MB", sizes)
     command = [sys.executable, "-P", "-c", IMPORTS]
     taken = [float(subprocess.check_output(command)) for _ in range(1 if quick else 5)]
-    yield middle_of("imports of a worker, Dask's included", "s", 1, taken)
+    yield middle_of("imports of a worker, Dask's included", "s", taken)
 
 
 async def _idle_mb() -> float:

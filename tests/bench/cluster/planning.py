@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from time import process_time
 
-from goals import Row, middle_of
+from figures import Row, middle_of
 
 from vgd_kernel.features.deployments.control.placement_events import (
     Joined,
@@ -27,14 +27,16 @@ PARTS = 10
 
 
 def planning_rows(repetitions: int, *, quick: bool) -> Iterator[Row]:
-    """Measure a server that starts with everything to place, and the loss of one worker."""
+    """Planning the placement.
+
+    The planner places all partitions, as when a server starts, and then moves those of one lost
+    worker. No real workers take part.
+    """
     workers, partitions = (100, 1000) if quick else (1000, 10_000)
     taken = [_plan(workers, partitions) for _ in range(repetitions)]
     what = f"place {partitions:,} partitions on {workers:,} workers"
-    yield middle_of(what, "s", 1.5, [all_s for all_s, _ in taken])
-    yield middle_of(
-        "move the partitions of one lost worker", "s", 0.1, [one_s for _, one_s in taken]
-    )
+    yield middle_of(what, "s", [all_s for all_s, _ in taken])
+    yield middle_of("move the partitions of one lost worker", "s", [one_s for _, one_s in taken])
 
 
 def _plan(workers: int, partitions: int) -> tuple[float, float]:

@@ -9,7 +9,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from goals import Row, middle_of
+from figures import Row, middle_of
 from waiting import until
 
 from cluster.platform import own_cluster
@@ -27,13 +27,14 @@ TICKS: list[dict[str, Any]] = [
 
 
 def recovering_rows(repetitions: int, *, quick: bool) -> Iterator[Row]:
-    """Measure from the signal to the first message of the flow on another worker."""
-    for what, number, goal_s in (
-        ("kill -9", signal.SIGKILL, 0.5),
-        ("SIGSTOP", signal.SIGSTOP, 3.0),
-    ):
+    """Recovering from a lost worker.
+
+    One of two local workers is killed or frozen. The figure is the time from the signal to the
+    flow's first message on the other worker.
+    """
+    for what, number in (("kill -9", signal.SIGKILL), ("SIGSTOP", signal.SIGSTOP)):
         taken = [asyncio.run(_outage_s(number)) for _ in range(repetitions)]
-        yield middle_of(f"recovery after {what} of a worker", "s", goal_s, taken)
+        yield middle_of(f"recovery after {what} of a worker", "s", taken)
 
 
 async def _outage_s(number: signal.Signals) -> float:

@@ -10,7 +10,7 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from goals import NO_GOAL, Measure, Row, single
+from figures import Measure, Row
 
 from community.flows import FLOWS
 
@@ -26,10 +26,11 @@ def add_packages(packages: list[str]) -> None:
 
 
 def community_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Yield for each package the time from the start of its flow to the expected result.
+    """Popular packages.
 
-    Raises:
-        CalledProcessError: A package was not installed, or its flow did not do what it should.
+    `vgd palette add` installs each package into `tests/artifacts/community`, without install
+    scripts, and a small flow uses it against local servers. The figure is the elapsed time from the
+    start of the flow, including Node.js, to the expected result. Any other result fails the run.
     """
     packages = list(FLOWS)[-2:] if quick else list(FLOWS)
     with tempfile.TemporaryDirectory() as state:
@@ -48,15 +49,10 @@ def community_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         ) as process:
             for line in process.stdout or ():
                 name, seconds = json.loads(line)
-                yield single(name, "s", NO_GOAL, seconds)
+                yield Row(name, "s", seconds)
         if process.returncode:
             raise subprocess.CalledProcessError(process.returncode, command)
 
 
 PARTS: dict[str, Measure] = {"community": community_rows}
 """Part to what measures it."""
-
-ABOUT = (
-    "From the start of a flow, Node.js included, to its expected result; on {machine[cpu]}, "
-    "{machine[cores]} cores."
-)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import statistics
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, suppress
@@ -11,7 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 import psutil
-from goals import NO_GOAL, Measure, Row, middle_of, single
+from figures import Measure, Row, beside, middle_of
 from nodered.flow_files import Flow
 from nodered.install import install
 from nodered.runtimes import HOST, NodeRed, Runtime, Vgd
@@ -186,15 +185,22 @@ def compare(case: Case, repetitions: int, *, quick: bool) -> Iterator[Row]:
                     costs_us[side].append((_cpu_s(runtimes[side]) - before_s) / count * 1e6)
                     memory_mb[side].append(runtimes[side].memory_mib() * 2**20 / 1e6)
     ratios = [ours / theirs for ours, theirs in zip(*costs_us, strict=True)]
-    ours_mb, theirs_mb = map(statistics.median, memory_mb)
-    yield middle_of(f"{case.name}: CPU against Node-RED", "times", MOST_CPU_RATIO, ratios)
-    yield middle_of(f"{case.name}: Node-RED's CPU per message", "µs", NO_GOAL, costs_us[1])
-    yield single(f"{case.name}: memory above Node-RED's", "MB", MOST_EXTRA_MB, ours_mb - theirs_mb)
-    yield single(f"{case.name}: Node-RED's memory", "MB", NO_GOAL, theirs_mb)
+    yield beside(f"{case.name}: CPU time per message", "us", costs_us[0], "Node-RED", costs_us[1])
+    ratio = middle_of(f"{case.name}: CPU time relative to Node-RED", "times", ratios)
+    yield ratio if quick else ratio.limited_to(MOST_CPU_RATIO)
+    memory = beside(f"{case.name}: memory", "MB", memory_mb[0], "Node-RED", memory_mb[1])
+    yield memory if quick else memory.limited_to(memory.peer_value + MOST_EXTRA_MB)
 
 
 def cost_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Yield the rows of all cases."""
+    """Flows with community nodes.
+
+    `vgd serve FILE` and Node-RED take turns with the same flows and packages, after one round that
+    warms them up. The first flow alternates five *smooth* and five *change* nodes, at 200 messages
+    a second or in bursts of 2,000. Dashboard 2 updates two widgets for one client, and a simulated
+    Home Assistant reports state changes, both 200 times a second. CPU time and resident memory
+    include all processes.
+    """
     for case in CASES[:2] if quick else CASES:
         add_packages([case.package])
         yield from compare(case, repetitions, quick=quick)
@@ -202,5 +208,3 @@ def cost_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 
 PARTS: dict[str, Measure] = {"packages": cost_rows}
 """Part to what measures it."""
-
-ABOUT = "Medians of rounds in turns, over all processes; on {machine[cpu]}, {machine[cores]} cores."

@@ -11,7 +11,7 @@ import time
 from collections.abc import Iterable
 from pathlib import Path
 
-from goals import Measure, Row, middle_of
+from figures import Measure, Row, middle_of
 
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.features.community.installed import community_types
@@ -62,15 +62,19 @@ async def _measure(registry: Registry, repetitions: int, laps: int) -> list[Row]
         restarts.append((await lap_s())[0])
         await run.stop()
     return [
-        middle_of("through a community node and back, one in flight", "ms", 0.3, trips),
-        middle_of(f"the same in a burst of {BURST:,}, a message", "ms", 0.1, bursts),
-        middle_of("from the start of the flow to its first answer", "s", 1, starts),
-        middle_of("from killing Node.js to the next answer", "s", 1, restarts),
+        middle_of("through a community node and back, one in flight", "ms", trips),
+        middle_of(f"the same in a burst of {BURST:,}, a message", "ms", bursts),
+        middle_of("from the start of the flow to its first answer", "s", starts),
+        middle_of("from killing Node.js to the next answer", "s", restarts),
     ]
 
 
 def companion_rows(repetitions: int, /, *, quick: bool) -> Iterable[Row]:
-    """Return the rows of a flow with one community node that only stamps its messages."""
+    """The Node.js sidecar.
+
+    Messages go from Python through a community node that only adds its process id, and back. The
+    figures are elapsed times.
+    """
     with tempfile.TemporaryDirectory() as folder:
         package = Path(folder, "node_modules", "stamp")
         package.mkdir(parents=True)
@@ -83,5 +87,3 @@ def companion_rows(repetitions: int, /, *, quick: bool) -> Iterable[Row]:
 
 PARTS: dict[str, Measure] = {"companion": companion_rows}
 """Part to what measures it."""
-
-ABOUT = "Medians on {machine[cpu]}, {machine[cores]} cores."

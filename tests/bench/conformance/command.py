@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from goals import Measure
+from figures import Measure
 
 from conformance.javascript_servers import javascript_rows
 from conformance.mcp_suite import client_rows
@@ -20,5 +20,3 @@ PARTS: dict[str, Measure] = {
     "conformance-offer-overhead": offer_overhead_rows,
 }
 """Part to what measures it."""
-
-ABOUT = "Counts, and medians on {machine[cpu]}, {machine[cores]} cores."

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from counterparts import calling, result_of
-from goals import Row
+from figures import Row, fault_count
 from ports import free_port
 from processes import listens
 from waiting import wait_until
@@ -70,7 +70,11 @@ def _a2a(modules: Path) -> Iterator[tuple[Any, Any]]:
 
 
 def javascript_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Count the answers that are not as expected."""
+    """Servers of the JavaScript SDKs.
+
+    Flows call MCP and A2A servers that are built with the JavaScript SDKs. An unexpected answer
+    fails the run.
+    """
     modules = npm_kit("javascript-servers", *PACKAGES)
     os.environ["VGD_HTTP_PORT"] = str(free_port())
     runtime_services.cache_clear()
@@ -80,4 +84,4 @@ def javascript_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         for seen, expected in wrong:
             print(f"  saw {seen!r}; expected {expected!r}")
         title = f"{name} server of the JavaScript SDK: wrong answers"
-        yield Row(title, "answers", len(wrong), 1, len(wrong), len(pairs))
+        yield fault_count(title, "answers", len(wrong), len(pairs))

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from goals import Row
+from figures import Row, fault_count
 
 from conformance.kits import npm_kit, on_loopback
 
@@ -59,11 +59,15 @@ def suite_row(side: str, version: str, names: list[str], *arguments: str) -> Row
                 print(f"  {check['status']} {scenario} {check['id']}: {reason}", flush=True)
     print(f"  {len(names)} scenarios, {passed} checks passed")
     name = f"MCP {side} {version}: failures and warnings"
-    return Row(name, "checks", objections, 1, objections, passed + objections)
+    return fault_count(name, "checks", objections, passed + objections)
 
 
 def client_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Run the client suite against flows."""
+    """The MCP client suite.
+
+    The conformance suite of MCP tests a flow with an *mcp server* node as its client. A failure or
+    a warning fails the run.
+    """
     command = shlex.join([sys.executable, str(Path(__file__).with_name("mcp_client.py"))])
     for version in VERSIONS:
         names = scenarios("client", version)[: 1 if quick else None]

@@ -1,8 +1,4 @@
-"""What a call of an offer costs beyond one of a server that is made with the bare SDK.
-
-Both servers are processes of their own and echo a text. One plain HTTP client calls them in turns,
-so that a busy machine slows both alike and no SDK's client blurs the difference.
-"""
+"""What a call of an offer costs beyond one of a server that is made with the bare SDK."""
 
 from __future__ import annotations
 
@@ -19,7 +15,7 @@ from urllib.parse import urlsplit
 if __name__ == "__main__":
     sys.path[:1] = [str(Path(__file__).parents[2] / folder) for folder in ("bench", "tools")]
 
-from goals import Row
+from figures import Row
 from ports import free_port
 
 from conformance.javascript_servers import listening
@@ -60,14 +56,16 @@ def _compare(protocol: str, urls: list[str], count: int) -> Row:
     for connection, _, _ in servers:
         connection.close()
     sdk_ms, flow_ms = (statistics.median(samples[20:]) for _, _, samples in servers)
-    print(f"  bare SDK {sdk_ms:.2f} ms, flow {flow_ms:.2f} ms")
-    more_ms = round(flow_ms - sdk_ms, 2)
-    name = f"{protocol.upper()} server: overhead per call over the SDK"
-    return Row(name, "ms", more_ms, 1, more_ms, count)
+    return Row(protocol.upper(), "ms", flow_ms, count, "The bare SDK", sdk_ms)
 
 
 def offer_overhead_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Measure MCP and A2A, with the offer's rate limit, validation and log at work."""
+    """Answering MCP and A2A calls.
+
+    A published flow and a server built with the bare SDK each echo a text, and one plain HTTP
+    client calls them in turns. The flow's elapsed time includes its rate limit, validation and log.
+    The first 20 calls do not count.
+    """
     flow = Drawing("echo")
     flow.chain("tool", "echo", flow.text("{{payload}}"), any_payload=True)
     flow.offer(per_minute=10**6)

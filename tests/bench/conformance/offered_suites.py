@@ -14,7 +14,7 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 from counterparts import serving
-from goals import NO_GOAL, Row
+from figures import Row, fault_count
 from starlette.responses import Response
 
 from conformance.kits import node, npm_kit
@@ -22,7 +22,7 @@ from conformance.mcp_suite import VERSIONS, scenarios, suite_row
 from conformance.offered_flows import a2a_flow, mcp_flow, served
 
 TCK = "https://github.com/a2aproject/a2a-tck"
-_BASE_URLS = (("a2a-tck", "/a2a", 1), ("a2a-tck with the card for 0.3 and 1.0", "", NO_GOAL))
+_BASE_URLS = (("a2a-tck", "/a2a", True), ("a2a-tck with the card for 0.3 and 1.0", "", False))
 
 CLIENTS = (
     "@a2a-js/sdk@1.3.0",
@@ -32,7 +32,11 @@ CLIENTS = (
 
 
 def mcp_server_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Run the server suite of MCP against a flow."""
+    """The MCP server suite.
+
+    The conformance suite of MCP calls `vgd serve` with a flow of `conformance/offered_flows.py`. A
+    failure or a warning fails the run.
+    """
     with served(mcp_flow(), "everything") as url:
         for version in VERSIONS:
             names = scenarios("server", version)[: 1 if quick else None]
@@ -60,7 +64,15 @@ def _copy_tck(folder: Path, webhook: str) -> None:
 
 
 def a2a_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Run a2a-tck against a flow; the variable ``A2A_TCK`` may name a checkout of ``1.0-dev``."""
+    """The A2A test kit.
+
+    a2a-tck (branch `1.0-dev`) is cloned, or copied from the folder that `A2A_TCK` names, and its
+    webhook addresses are changed to local ones. It skips its gRPC tests, because published agents
+    serve only JSON-RPC and HTTP+JSON.
+
+    The kit must pass at the agent's base URL for 1.0. It also runs at the URL that 0.3 clients
+    share. There the card fails the kit's schema, which forbids fields that 0.3 requires.
+    """
 
     async def take(scope: dict, receive: object, send: object) -> None:
         if scope["type"] == "http":
@@ -73,14 +85,14 @@ def a2a_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         subprocess.run([*uv, "venv", "-q", "--python", sys.executable, environment], check=True)
         subprocess.run([*uv, "pip", "install", "-q", "--python", python, "-e", kit], check=True)
         more = ("--webhook-host", "127.0.0.1", *(("-k", "agent_card") if quick else ()))
-        for title, path, goal in _BASE_URLS:
+        for title, path, must_pass in _BASE_URLS:
             with served(a2a_flow(), "agent") as url:
                 command = [python, "run_tck.py", "--sut-host", url + path, "--", *more]
                 subprocess.run(command, cwd=kit, capture_output=True, check=False)
-            yield from _tck_rows(title, goal, kit / "reports/junitreport.xml")
+            yield from _tck_rows(title, kit / "reports/junitreport.xml", must_pass=must_pass)
 
 
-def _tck_rows(title: str, goal: float, report: Path) -> Iterator[Row]:
+def _tck_rows(title: str, report: Path, *, must_pass: bool) -> Iterator[Row]:
     cases = list(ElementTree.parse(report).iter("testcase"))
     report.unlink()
     problems = [(case, each) for case in cases for each in case if each.tag in ("failure", "error")]
@@ -91,13 +103,18 @@ def _tck_rows(title: str, goal: float, report: Path) -> Iterator[Row]:
         print(f"  skipped {times}: {reason:.100}")
     skipped, failed = reasons.total(), len(problems)
     ran = len(cases) - skipped
-    yield Row(f"{title}: failures", "tests", failed, goal, failed, ran)
+    failures = Row(f"{title}: failures", "tests", failed, ran)
+    yield failures.limited_to(1) if must_pass else failures
     for name, count in (("passed", ran - failed), ("skipped", skipped)):
-        yield Row(f"{title}: {name}", "tests", count, NO_GOAL, count, len(cases))
+        yield Row(f"{title}: {name}", "tests", count, len(cases))
 
 
 def javascript_client_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Count the answers that the JavaScript SDKs do not get as expected."""
+    """Clients of the JavaScript SDKs.
+
+    The JavaScript SDKs of MCP and A2A call flows on `vgd serve`. An unexpected answer fails the
+    run.
+    """
     modules = npm_kit("javascript-clients", *CLIENTS)
     script = shutil.copy(Path(__file__).with_name("javascript_clients.mjs"), modules.parent)
     for name, flow, offer in (("MCP", mcp_flow(), "everything"), ("A2A", a2a_flow(), "agent")):
@@ -108,4 +125,4 @@ def javascript_client_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]
         for seen, expected in wrong:
             print(f"  saw {seen!r}; expected {expected!r}")
         title = f"{name} client of the JavaScript SDK: wrong answers"
-        yield Row(title, "answers", len(wrong), 1, len(wrong), len(pairs))
+        yield fault_count(title, "answers", len(wrong), len(pairs))

@@ -1,8 +1,4 @@
-"""What a call through a flow costs beyond one with the bare SDK.
-
-The servers are processes of their own. Flow and SDK take turns, call by call, so that a busy
-machine slows both alike; a call of the flow lasts from the message to the node behind.
-"""
+"""What a call through a flow costs beyond one with the bare SDK."""
 
 from __future__ import annotations
 
@@ -20,7 +16,7 @@ if __name__ == "__main__":
     sys.path[:1] = [str(Path(__file__).parents[2] / folder) for folder in ("bench", "tools")]
 
 from counterparts import calling, serving
-from goals import Row
+from figures import Row
 from ports import free_port
 
 from conformance.javascript_servers import listening
@@ -52,9 +48,7 @@ async def _compare(
     finally:
         await run.stop()
     sdk_ms, flow_ms = (statistics.median(samples[20:]) for samples in times.values())
-    print(f"  bare SDK {sdk_ms:.2f} ms, flow {flow_ms:.2f} ms")
-    more_ms = round(flow_ms - sdk_ms, 2)
-    return Row(f"{name}: overhead per call over the SDK", "ms", more_ms, 1, more_ms, count)
+    return Row(name, "ms", flow_ms, count, "The bare SDK", sdk_ms)
 
 
 async def _mcp(name: str, target: Any, server: dict[str, str], count: int) -> Row:
@@ -86,7 +80,11 @@ async def _a2a(url: str, count: int) -> Row:
 
 
 def overhead_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Measure MCP over stdio and HTTP, and A2A."""
+    """Calling MCP and A2A servers.
+
+    A flow and the bare SDK take turns to call a server in another process. The figure is the
+    elapsed time of a call, and the first 20 calls do not count.
+    """
     from mcp import StdioServerParameters
 
     count, port = 10 if quick else 200 * repetitions, free_port()

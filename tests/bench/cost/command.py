@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from goals import Measure
+from figures import Measure
 
 from cost import project, scripts, servers
 
@@ -14,5 +14,3 @@ PARTS: dict[str, Measure] = {
     "cost-deploying": servers.deploying_rows,
     "cost-jupyter": servers.jupyter_rows,
 }
-
-ABOUT = "CPU time with child processes, on {machine[cpu]}, {machine[cores]} cores."

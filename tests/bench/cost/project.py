@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from typing import NamedTuple
 
-from goals import NO_GOAL, Row, middle_of
+from figures import Row, beside
 from nodered.flow_files import Flow
 from nodered.install import install
 from nodered.parts.mqtt_messages import mosquitto
@@ -18,13 +18,11 @@ from nodered.runtimes import HOST, NodeRed, Output, Runtime, Vgd
 from waiting import wait_until
 
 from cost import building
-from cost.scripts import ratio_rows
 
 MESSAGES = 200
 INTERVAL_S = 0.01
 """Readings arrive one by one, as from sensors."""
 
-NAME = f"a Node-RED project, start and {MESSAGES} messages"
 
 Outputs = dict[str, list[str]]
 """The published payloads of each topic, in order."""
@@ -82,7 +80,20 @@ def run_project(start: Callable[[Flow], Runtime], broker_port: int) -> Lap:
 
 
 def project_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Run the project on ``vgd serve FILE`` and on Node-RED in turns, and compare the outputs."""
+    """A Node-RED project.
+
+    [The project](cost/building.py) was written for this benchmark. It controls a building's
+    heating with 25 functions, shared context, MQTT and timers, so `vgd serve FILE` runs its tabs in
+    Node-RED's runtime. Each side starts, receives 200 readings 10 ms apart and sends a report, and
+    both must publish the same messages on each topic.
+
+    CPU time includes the start and all processes, and memory is their resident size at the end.
+    Node-RED's editor is disabled. The sides take turns, and their first run does not count.
+
+    Profile: Python takes nearly half of VGD's CPU time, almost all of it to start, and its process
+    is the reason for the extra memory. Node.js needs less than it does in Node-RED, because it
+    loads only the node types in use and has a compile cache.
+    """
     node_red = partial(NodeRed, installation=install())
     pairs = []
     with mosquitto() as port:
@@ -94,9 +105,7 @@ def project_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
     del pairs[0]  # it has filled the compile caches
     our_s = [ours.cpu_s for ours, _ in pairs]
     their_s = [theirs.cpu_s for _, theirs in pairs]
-    yield from ratio_rows(NAME, 1.1, our_s, "Node-RED", their_s)
-    memory = "that project's memory"
-    yield middle_of(f"{memory}: VGD", "MiB", NO_GOAL, [ours.memory_mib for ours, _ in pairs])
-    yield middle_of(f"{memory}: Node-RED", "MiB", NO_GOAL, [lap.memory_mib for _, lap in pairs])
-    extra_mb = [(ours.memory_mib - theirs.memory_mib) * 2**20 / 1e6 for ours, theirs in pairs]
-    yield middle_of(f"{memory}: above Node-RED's", "MB", 35, extra_mb)
+    yield beside("CPU time", "s", our_s, "Node-RED", their_s)
+    our_mib = [ours.memory_mib for ours, _ in pairs]
+    their_mib = [theirs.memory_mib for _, theirs in pairs]
+    yield beside("memory", "MiB", our_mib, "Node-RED", their_mib)

@@ -9,7 +9,7 @@ import tempfile
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from goals import NO_GOAL, Row, middle_of
+from figures import Row, beside
 
 FLOW = """
 import sys
@@ -61,15 +61,6 @@ def cpu_of(command: Sequence[str | Path], folder: Path) -> float:
     return usage.ru_utime + usage.ru_stime
 
 
-def ratio_rows(
-    name: str, goal: float, ours: Sequence[float], peer: str, theirs: Sequence[float]
-) -> Iterator[Row]:
-    yield middle_of(f"{name}: VGD", "s", NO_GOAL, ours)
-    yield middle_of(f"{name}: {peer}", "s", NO_GOAL, theirs)
-    ratios = [our / their for our, their in zip(ours, theirs, strict=True)]
-    yield middle_of(f"{name}: VGD to {peer}", "times", goal, ratios)
-
-
 def _write_orders(file: Path, count: int) -> None:
     import numpy as np
     import pandas as pd
@@ -89,11 +80,23 @@ def _write_orders(file: Path, count: int) -> None:
 
 
 def script_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Read, filter, group and write a small CSV file and a large Parquet file."""
+    """A whole script.
+
+    A script reads a table, filters it, adds two columns, groups it and writes a CSV file, either as
+    a flow or in plain pandas. The figure is the CPU time of the whole process and its children,
+    including imports. The scripts take turns, their first run does not count, and their totals must
+    agree.
+
+    Profile: Both scripts import pandas, and importing VGD's own modules costs about as much again.
+    That time goes mainly to loading bytecode and to defining dataclasses and pydantic models.
+    Garbage collection adds to it, above all at exit, where skipping it could lose a script's
+    unclosed files. A large table is queried in a second process, so that running out of memory does
+    not end the script, and both processes import polars.
+    """
     import pandas as pd
 
-    sizes = [("orders.csv", 1000, 1.7), ("orders.parquet", 2_000_000, 1.1)]
-    for file, count, goal in sizes[: 1 if quick else 2]:
+    sizes = [("orders.csv", 1000, "CSV"), ("orders.parquet", 2_000_000, "Parquet")]
+    for file, count, kind in sizes[: 1 if quick else 2]:
         with tempfile.TemporaryDirectory() as name:
             folder = Path(name)
             _write_orders(folder / file, count)
@@ -104,4 +107,4 @@ def script_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             ours, theirs = (pd.read_csv(folder / x).rev.sum() for x in ("flow.csv", "pandas.csv"))
             assert abs(ours / theirs - 1) < 1e-9, (ours, theirs)
         flow_s, pandas_s = zip(*laps[1:], strict=True)
-        yield from ratio_rows(f"a script on {count:,} rows", goal, flow_s, "pandas", pandas_s)
+        yield beside(f"{count:,} rows of {kind}", "s", flow_s, "pandas", pandas_s)

@@ -15,7 +15,7 @@ from unittest import mock
 
 import programs
 import psutil
-from goals import NO_GOAL, Row, middle_of, single
+from figures import Row, beside, middle_of
 from lab_driver import CHROMIUM_FLAGS, browser_path
 from nodered.install import install
 from nodered.runtimes import NodeRed
@@ -23,7 +23,7 @@ from playwright.sync_api import Browser, sync_playwright
 from ports import free_port
 from waiting import wait_until
 
-from cost.scripts import cpu_of, environment, ratio_rows
+from cost.scripts import cpu_of, environment
 from vgd_kernel.services.client import Client
 
 VGD = Path(sys.executable).with_name("vgd")
@@ -102,39 +102,72 @@ def _client(server: Server) -> Iterator[Client]:
 
 
 def start_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Start ``vgd serve`` and Node-RED, and run commands."""
+    """Starting a server and running commands.
+
+    The figures are the CPU time of all processes. `vgd serve` starts in an empty folder and is
+    measured until its REST API answers, before it has any workers. Node-RED starts without flows or
+    an editor. The commands run beside a server with one deployment. The first run of each does not
+    count.
+
+    Profile: Starting consists mostly of imports. On Linux, the first process loads the settings and
+    the engine and then forks the second, which adds Jupyter Server, jobs and deployments. macOS and
+    Windows start a new interpreter instead, which costs more.
+    """
     ours, theirs, installation = [], [], install()
     for _ in range(repetitions + 1):
         with _serve() as server:
             ours.append(server.cpu_s())
         with NodeRed([], installation) as peer:
             theirs.append(peer.cpu_s())
-    yield from ratio_rows("vgd serve, to its first answer", 1.3, ours[1:], "Node-RED", theirs[1:])
+    yield beside("`vgd serve`, until it answers", "s", ours[1:], "Node-RED", theirs[1:])
     with _serve() as server, _client(server) as client:
         client.deploy("f0", _flow(0))
-        for word, goal in (("--help", 10), ("ps", 20)):
-            commands = [VGD, word], [sys.executable, "-c", "pass"]
-            laps = [[cpu_of(x, server.folder) for x in commands] for _ in range(repetitions + 1)]
-            vgd_s, python_s = zip(*laps[1:], strict=True)
-            yield from ratio_rows(f"vgd {word}", goal, vgd_s, "python -c pass", python_s)
+        commands = {
+            "`vgd --help`": [VGD, "--help"],
+            "`vgd ps`": [VGD, "ps"],
+            "`python -c pass`, for comparison": [sys.executable, "-c", "pass"],
+        }
+        for name, command in commands.items():
+            times_s = [cpu_of(command, server.folder) for _ in range(repetitions + 1)]
+            yield middle_of(name, "s", times_s[1:])
 
 
 def idle_rows(_: int, /, *, quick: bool) -> Iterator[Row]:
-    """Measure a server with one nearly idle flow, and with 200."""
+    """Idle deployments.
+
+    `vgd serve` runs one deployment and then 200, with its default workers. Each flow runs a
+    JavaScript function once a minute. The CPU time of all processes is measured for one minute,
+    starting 15 seconds after the last deploy, so it includes the start of nodes on their first
+    message. Memory is the proportional set size of all processes, which counts shared pages once.
+
+    Profile: With one deployment, the cost is that of the heartbeats, lease checks and status
+    requests that detect a lost worker. With 200, the server and the workers use about half each,
+    and no single task dominates. The server evaluates alerts, health and quotas and records
+    metrics. The workers check for faults, answer the server and index the message history, and
+    spend only about an eighth of their time on the flows themselves.
+    """
     seconds, many = (2, 5) if quick else (IDLE_S, 200)
     with _serve() as server, _client(server) as client:
         client.deploy("f0", _flow(0))
-        yield single("an idle server with one flow", "% of a core", 1, server.idle_percent(seconds))
-        yield single("its memory", "MB", 300, server.memory_mb())
+        yield Row("one deployment, CPU", "% of a core", server.idle_percent(seconds))
+        yield Row("one deployment, memory", "MB", server.memory_mb())
         for number in range(1, many):
             client.deploy(f"f{number}", _flow(number))
         percent = server.idle_percent(seconds)
-        yield single(f"{many} nearly idle deployments", "% of a core", 5, percent)
-        yield single("their memory", "MB", NO_GOAL, server.memory_mb())
+        yield Row(f"{many} deployments, CPU", "% of a core", percent)
+        yield Row(f"{many} deployments, memory", "MB", server.memory_mb())
 
 
 def deploying_rows(_: int, /, *, quick: bool) -> Iterator[Row]:
-    """Deploy 1,000 flows one by one, each time waiting until it runs."""
+    """Deploying flows one by one.
+
+    A client deploys 1,000 flows with a JavaScript function through the REST API, and waits each
+    time until the flow runs. The figure is the CPU time of the server and its workers, including
+    that of the flows that already run.
+
+    Profile: The workers use half of the time, and its largest part is creating a V8 isolate for
+    each flow. The server's share grows with monitoring and placement.
+    """
     step = 1 if quick else 100
     with _serve() as server, _client(server) as client:
         client.deploy("first", _flow(0))  # starts the workers
@@ -143,9 +176,9 @@ def deploying_rows(_: int, /, *, quick: bool) -> Iterator[Row]:
             client.deploy(f"f{number}", _flow(number))
             if (number + 1) % step == 0:
                 used_s.append(server.cpu_s())
-    yield single(f"deploying {10 * step:,} flows one by one", "s", 15, used_s[-1] - used_s[0])
+    yield Row(f"deploying {10 * step:,} flows one by one", "s", used_s[-1] - used_s[0])
     growth = (used_s[-1] - used_s[-2]) / max(used_s[1] - used_s[0], 0.01)
-    yield middle_of("the last tenth of them, against the first", "times", 1.2, [growth])
+    yield middle_of("the last tenth of them, against the first", "times", [growth])
 
 
 def _lab_costs(browser: Browser, *, has_extension: bool) -> tuple[float, float]:
@@ -167,7 +200,14 @@ def _lab_costs(browser: Browser, *, has_extension: bool) -> tuple[float, float]:
 
 
 def jupyter_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Open JupyterLab in a browser, on a server with the extension and on one without it."""
+    """The unused extension in JupyterLab.
+
+    JupyterLab starts in an empty folder, in turns with and without VGD's server extension. The
+    figures are the server's CPU time and resident memory after Chromium has loaded the launcher.
+    Language servers and real-time collaboration are off on both sides, the latter because it
+    imports part of VGD even without the extension. A server that has stored jobs or deployments
+    loads the whole platform and costs more.
+    """
     programs.install("chromium")
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=browser_path(), args=CHROMIUM_FLAGS)
@@ -176,6 +216,7 @@ def jupyter_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             (_lab_costs(browser, has_extension=True), _lab_costs(browser, has_extension=False))
             for _ in range(repetitions)
         ]
-    name = "the unused extension in JupyterLab's server"
-    yield middle_of(f"{name}, CPU time", "s", 0.3, [on[0] - off[0] for on, off in laps])
-    yield middle_of(f"{name}, memory", "MB", 20, [on[1] - off[1] for on, off in laps])
+    for index, (name, unit) in enumerate([("CPU time", "s"), ("memory", "MB")]):
+        ours = [enabled[index] for enabled, _ in laps]
+        theirs = [disabled[index] for _, disabled in laps]
+        yield beside(name, unit, ours, "Without the extension", theirs)

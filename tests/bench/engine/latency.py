@@ -8,7 +8,9 @@ from collections.abc import Iterator
 from time import perf_counter, perf_counter_ns, process_time
 from typing import Any
 
-from engine.rows import BODIES, Row, chain, repeated, row, started
+from figures import Row, middle_of
+
+from engine.flows import BODIES, chain, repeated, scale_of, started
 from vgd_kernel.model import Message
 
 FLOWS = 1000
@@ -47,8 +49,13 @@ async def latencies(entries: list[dict[str, Any]], last: str, total: int) -> lis
     return taken
 
 
-def latency_rows(repetitions: int, scale: int) -> Iterator[Row]:
-    """Measure how long one message takes through three nodes."""
+def latency_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Latency in the engine.
+
+    One message at a time is timed from `Run.send` to its arrival at the third node. Each sample is
+    a percentile of 10,000 messages.
+    """
+    scale = scale_of(quick=quick)
     for kind, body in BODIES.items():
         entries = chain(body, 3)
 
@@ -58,15 +65,20 @@ def latency_rows(repetitions: int, scale: int) -> Iterator[Row]:
         taken = repeated(work, repetitions)
         for percent in (50, 99):
             cuts = [statistics.quantiles(each, n=100)[percent - 1] for each in taken]
-            yield row(f"latency-{kind}-3-p{percent}", "us", cuts)
+            yield middle_of(f"latency-{kind}-3-p{percent}", "us", cuts)
 
 
-def many_flows_rows(repetitions: int, scale: int) -> Iterator[Row]:
-    """Measure 1,000 flows at 10 messages/s each: latency of three nodes, share of a core."""
+def many_flows_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """A thousand flows in one process.
+
+    Each flow sends ten messages a second through three nodes. A sample measures the share of a core
+    for four seconds, and then the latency for another four.
+    """
+    scale = scale_of(quick=quick)
     seconds = max(1.0, scale / 250_000)
     found = repeated(lambda: _many_flows(seconds), repetitions)
     for index, (name, unit) in enumerate((("p50", "us"), ("p99", "us"), ("core", "%"))):
-        yield row(f"flows-{FLOWS}-{name}", unit, [each[index] for each in found])
+        yield middle_of(f"flows-{FLOWS}-{name}", unit, [each[index] for each in found])
 
 
 async def _many_flows(seconds: float) -> tuple[float, float, float]:

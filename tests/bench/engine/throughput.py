@@ -6,7 +6,9 @@ from collections.abc import Callable, Iterator
 from time import perf_counter
 from typing import Any
 
-from engine.rows import BODIES, BURST, Row, chain, repeated, row, started
+from figures import Row, middle_of
+
+from engine.flows import BODIES, BURST, chain, repeated, scale_of, started
 from vgd_kernel.model import Message
 
 
@@ -27,8 +29,13 @@ async def throughput(
     return (total // BURST * BURST) / seconds
 
 
-def chain_rows(repetitions: int, scale: int) -> Iterator[Row]:
-    """Measure chains of 1, 10 and 50 nodes of each kind."""
+def chain_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Chains in the engine.
+
+    Messages enter chains of 1, 10 and 50 nodes in bursts of 1,000, without a server. All of them
+    must arrive.
+    """
+    scale = scale_of(quick=quick)
     for kind, body in BODIES.items():
         for length in (1, 10, 50):
             total = max(2 * BURST, scale // length // (1 if kind == "junction" else 2))
@@ -40,12 +47,19 @@ def chain_rows(repetitions: int, scale: int) -> Iterator[Row]:
                 return await throughput(entries, f"n{length - 1}", lambda: {"payload": 1}, total)
 
             values = repeated(work, repetitions)
-            yield row(f"chain-{kind}-{length}", "messages/s", values)
-            yield row(f"chain-{kind}-{length}", "hops/s", [value * length for value in values])
+            yield middle_of(f"chain-{kind}-{length}", "messages/s", values)
+            yield middle_of(
+                f"chain-{kind}-{length}", "hops/s", [value * length for value in values]
+            )
 
 
-def fanout_rows(repetitions: int, scale: int) -> Iterator[Row]:
-    """Measure one wire to ten, so nine clones a message."""
+def fanout_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Fan-out in the engine.
+
+    A junction passes each message to ten others, in bursts of 1,000. The payload is a number or a
+    small record.
+    """
+    scale = scale_of(quick=quick)
     ends = [f"e{index}" for index in range(10)]
     entries: list[dict[str, Any]] = [
         {"id": "t", "type": "tab"},
@@ -63,11 +77,16 @@ def fanout_rows(repetitions: int, scale: int) -> Iterator[Row]:
             return await throughput(entries, "e9", message, max(BURST, scale // 40))
 
         values = repeated(work, repetitions)
-        yield row(f"fanout-10-{name}", "deliveries/s", [value * 10 for value in values])
+        yield middle_of(f"fanout-10-{name}", "deliveries/s", [value * 10 for value in values])
 
 
-def runtime_rows(repetitions: int, scale: int) -> Iterator[Row]:
-    """Measure a runtime as it is used: ten flows of five kinds of nodes, debug nodes on."""
+def runtime_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Mixed flows in the engine.
+
+    Ten flows receive bursts of 1,000 messages. Each has a junction, a *change*, a *switch*, a
+    Python function and an active *debug* node.
+    """
+    scale = scale_of(quick=quick)
     tabs = [entry for number in range(10) for entry in _mixed(number)]
     rounds = max(2, scale // 50 // BURST // 10)
 
@@ -85,7 +104,7 @@ def runtime_rows(repetitions: int, scale: int) -> Iterator[Row]:
         await run.stop()
         return hops / seconds
 
-    yield row("runtime-10-flows", "hops/s", repeated(work, repetitions))
+    yield middle_of("runtime-10-flows", "hops/s", repeated(work, repetitions))
 
 
 def _mixed(number: int) -> list[dict[str, Any]]:

@@ -8,17 +8,21 @@ from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 
-from goals import Row, middle_of
+from figures import Row, middle_of
 
 from faults.faults import FAULTS, play
 from faults.trial import Trial
 
 
 def fault_rows(repetitions: int, *, quick: bool) -> Iterator[Row]:
-    """Measure all faults in as many random orders as there are repetitions."""
+    """Faults under load.
+
+    Each repetition causes all faults in a new random order while messages cross local workers. The
+    figure is the time until messages pass again. A lost or reordered message fails the run.
+    """
     taken = asyncio.run(_play_all(range(1, (1 if quick else repetitions) + 1)))
     for fault in FAULTS:
-        yield middle_of(f"under load: {fault.name}", "s", fault.goal_s, taken[fault.name])
+        yield middle_of(f"under load: {fault.name}", "s", taken[fault.name])
 
 
 async def _play_all(seeds: range) -> dict[str, list[float]]:

@@ -22,12 +22,10 @@ class Fault:
 
     Attributes:
         name: What happens.
-        goal_s: Seconds within which messages are to pass again.
         make: Makes it, at a station that a generator of random numbers chooses.
     """
 
     name: str
-    goal_s: float
     make: Callable[[Trial, Random], Awaitable[float]]
 
 
@@ -120,17 +118,17 @@ async def _set_clock(trial: Trial, rng: Random) -> float:
 
 
 FAULTS = (
-    Fault("a worker is killed", 1, _kill),
-    Fault("a worker freezes", 4, _freeze),
-    Fault("a worker pauses briefly", 1, _pause),
-    Fault("the scheduler is killed", 0.5, _lose_scheduler),
-    Fault("the server is down", 0.5, _restart_server),
-    Fault("network partition, 16 MB backlog", 3, _cut_cables),
-    Fault("network partition, full disk", 3, _fill_disk),
-    Fault("50 ms of added network latency", 1, _delay_packets),
-    Fault("slow sink, 48 MB backlog", 3, _slow_down),
-    Fault("a message kills three workers", 5, _poison),
-    Fault("a clock jumps by an hour", 0.5, _set_clock),
+    Fault("a worker is killed", _kill),
+    Fault("a worker freezes", _freeze),
+    Fault("a worker pauses briefly", _pause),
+    Fault("the scheduler is killed", _lose_scheduler),
+    Fault("the server is down", _restart_server),
+    Fault("network partition, 16 MB backlog", _cut_cables),
+    Fault("network partition, full disk", _fill_disk),
+    Fault("50 ms of added network latency", _delay_packets),
+    Fault("slow sink, 48 MB backlog", _slow_down),
+    Fault("a message kills three workers", _poison),
+    Fault("a clock jumps by an hour", _set_clock),
 )
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from goals import Measure
+from figures import Measure
 
 from jobs.notebooks import notebook_rows
 from jobs.starting import idle_rows, starting_rows
@@ -13,5 +13,3 @@ PARTS: dict[str, Measure] = {
     "jobs-notebook": notebook_rows,
 }
 """Part to what measures it."""
-
-ABOUT = "Medians and worst cases on {machine[cpu]}, {machine[cores]} cores."

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import json
 import os
-import statistics
 import subprocess
 import sys
 import tempfile
@@ -13,7 +12,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from goals import Row
+from figures import Row, beside
 
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running.runner import Runner
@@ -23,7 +22,11 @@ BARE = "import papermill, sys; papermill.execute_notebook(*sys.argv[1:], paramet
 
 
 def notebook_rows(repetitions: int, *, quick: bool) -> Iterator[Row]:
-    """Measure both by turns, from the start of the process to its end."""
+    """A notebook as a job.
+
+    A notebook of three small cells runs in turns as a job and with papermill alone. Each run is
+    timed from the start of its process to the end.
+    """
     with tempfile.TemporaryDirectory(prefix="vgd-bench-") as name:
         folder = Path(name)
         notebook = _write(folder / "small.ipynb")
@@ -31,13 +34,8 @@ def notebook_rows(repetitions: int, *, quick: bool) -> Iterator[Row]:
             (_bare(notebook, folder / "bare.ipynb"), _job(notebook, folder / f"run-{number}"))
             for number in range(2 if quick else 3 * repetitions)
         ]
-    bare, job = (statistics.median(taken) for taken in zip(*times, strict=True))
-    more = [100 * (ours / theirs - 1) for theirs, ours in times]
-    print(f"bare papermill {bare:.2f} s, as a job {job:.2f} s")
-    yield Row(
-        "a notebook job over bare papermill", "%", round(100 * (job / bare - 1), 1), 10,
-        round(statistics.median(more), 1), len(times),
-    )  # fmt: skip
+    bare, job = zip(*times, strict=True)
+    yield beside("elapsed time", "s", job, "papermill", bare)
 
 
 def _write(path: Path) -> Path:

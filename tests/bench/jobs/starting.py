@@ -13,7 +13,7 @@ from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 
-from goals import Row, single
+from figures import Row
 from servers import run_platform
 from waiting import until_value
 
@@ -52,11 +52,15 @@ async def busy_table() -> AsyncIterator[Platform]:
 
 
 def starting_rows(repetitions: int, *, quick: bool) -> Iterator[Row]:
-    """Measure how long after its due time a flow sends its first message."""
+    """Starting a scheduled flow.
+
+    A server has 10,000 jobs, of which one is due every four seconds. The figure is the 99th
+    percentile of the delay until a flow's first message.
+    """
     late = asyncio.run(_start(2 if quick else 15 * repetitions))
     p99 = statistics.quantiles(late, n=100)[98] if len(late) > 2 else max(late)
     what = f"start of a scheduled flow after its due time, {IN_THE_TABLE:,} jobs in the table"
-    yield Row(f"{what}, p99", "s", round(p99, 2), 1, round(statistics.median(late), 2), len(late))
+    yield Row(f"{what}, p99", "s", round(p99, 2), len(late))
 
 
 async def _start(count: int) -> list[float]:
@@ -85,11 +89,13 @@ async def _start(count: int) -> list[float]:
 
 
 def idle_rows(repetitions: int, *, quick: bool) -> Iterator[Row]:
-    """Measure the share of a core that a server takes while no job is due."""
+    """Jobs that are not due.
+
+    A server has 10,000 jobs, and its CPU time is measured while none is due, for 12 seconds per
+    repetition.
+    """
     share = asyncio.run(_rest(2.0 if quick else 12.0 * repetitions))
-    yield single(
-        f"a server while none of its {IN_THE_TABLE:,} jobs is due", "% of a core", 1, share
-    )
+    yield Row(f"a server while none of its {IN_THE_TABLE:,} jobs is due", "% of a core", share)
 
 
 async def _rest(seconds: float) -> float:

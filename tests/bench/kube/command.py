@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from goals import Measure
+from figures import Measure
 
 from kube.faults import fault_rows, repair_rows
 from kube.scaling import scaling_rows
@@ -14,8 +14,3 @@ PARTS: dict[str, Measure] = {
     "kubernetes-repairs": repair_rows,
     "kubernetes-spaces": space_rows,
 }
-
-ABOUT = (
-    "One run each, on {machine[cpu]}, {machine[cores]} cores: a real API server with its "
-    "controllers, and processes for pods. Of 100 pods, 99 are only reported as ready."
-)

@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
-from goals import NO_GOAL, Row, single
+from figures import Row
 from waiting import wait_until
 
 from kube.control_plane import NAMESPACE, ControlPlane
@@ -53,7 +53,11 @@ THROTTLE = {
 
 
 def fault_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """The flow changes during each fault; the time from its end until the change runs counts."""
+    """Faults of the API server.
+
+    A flow changes while a real API server throttles the operator or restarts. The figure is the
+    time from the end of the fault until the change runs. Local processes stand in for pods.
+    """
     length_s = 3.0 if quick else 15.0
     with installed() as kubelet:
         plane = kubelet.plane
@@ -67,8 +71,8 @@ def fault_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         rejected = [c for c in counters if "rejected_requests_total{" in c and "no-seats" in c]
         count = sum(float(line.rpartition(" ")[2]) for line in rejected)
         assert count, "the API server has throttled nothing"
-        yield single(f"caught up after {length_s:g} s of 429", "s", 15, caught_up_s)
-        yield single("requests that it sent meanwhile", "", NO_GOAL, count)
+        yield Row(f"caught up after {length_s:g} s of 429", "s", caught_up_s)
+        yield Row("requests that it sent meanwhile", "", count)
 
         # stopped, it misses the change; the new API server has forgotten where its watches were
         operator.send_signal(signal.SIGSTOP)
@@ -76,7 +80,7 @@ def fault_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         plane.apply(resource("hello", **greeter("'gap'")))
         plane.restart_api_server()
         caught_up_s = _change_s(kubelet, "gap", 0.0, lambda: operator.send_signal(signal.SIGCONT))
-        yield single("caught up after a gap and a new API server", "s", 5, caught_up_s)
+        yield Row("caught up after a gap and a new API server", "s", caught_up_s)
         assert kubelet.named("vgd-operator").process is operator, "the operator has ended"
 
 
@@ -119,7 +123,12 @@ def _change_s(kubelet: Kubelet, greeting: str, length_s: float, end: Callable[[]
 
 
 def repair_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Things are taken away or changed behind the operator's back."""
+    """Repairs by the operator.
+
+    A pod, a deployment and certificates are deleted, and VGD's server is killed. The figure is the
+    time until the desired state holds again. The API server is real, and local processes stand in
+    for pods.
+    """
     with installed() as kubelet:
         plane = kubelet.plane
         plane.apply(resource("hello", **greeter("'hello'"), replicas=2))
@@ -166,4 +175,4 @@ def repair_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 def _timed(name: str, claim: Callable[[], object]) -> Row:
     began_s = time.monotonic()
     wait_until(claim, name, every_s=0.05)
-    return single(name, "s", NO_GOAL, time.monotonic() - began_s)
+    return Row(name, "s", time.monotonic() - began_s)

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import httpx
 import psutil
-from goals import NO_GOAL, Row, single
+from figures import Row
 from waiting import wait_until
 
 from kube.control_plane import CHART
@@ -52,7 +52,13 @@ def installed(*values: str) -> Iterator[Kubelet]:
 
 
 def scaling_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """The first pod is a real worker; the others are only reported as ready."""
+    """Scaling to 100 pods.
+
+    A backlog makes the operator scale a flow on a real API server with its controllers. The first
+    pod is a worker process, and the other 99 are only reported as ready. The operator's time
+    includes two seconds in which it confirms the backlog. The rest is that of the StatefulSet
+    controller, which may send 20 requests a second.
+    """
     with installed() as kubelet:
         plane = kubelet.plane
         kubelet.is_hollow = lambda name: name[:5] in ("flow-", "peer-") and name != "flow-burst-0"
@@ -79,13 +85,11 @@ def scaling_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             wait_until(lambda: pods("flow-burst")[1] == PODS, "the pods", every_s=0.1)
             all_s, busy_s = time.monotonic() - began_s, sum(operator.cpu_times()[:2]) - busy_s
             assert len(api.get("worker-certificates").json()["workers"]) == PODS
-        yield single(
-            "1 to 100 pods: from backlog to certificates and scale request", "s", 15, own_s
-        )
-        yield single("1 to 100 pods: from backlog to all ready", "s", NO_GOAL, all_s)
-        yield single("1 to 100 pods: a manually scaled StatefulSet", "s", NO_GOAL, peer_s)
-        yield single("1 to 100 pods: CPU time of the operator", "s", NO_GOAL, busy_s)
-        yield single("memory of the operator", "MiB", NO_GOAL, operator.memory_info().rss / 2**20)
+        yield Row("1 to 100 pods: from backlog to certificates and scale request", "s", own_s)
+        yield Row("1 to 100 pods: from backlog to all ready", "s", all_s)
+        yield Row("1 to 100 pods: a manually scaled StatefulSet", "s", peer_s)
+        yield Row("1 to 100 pods: CPU time of the operator", "s", busy_s)
+        yield Row("memory of the operator", "MiB", operator.memory_info().rss / 2**20)
 
 
 def _by_hand_s(kubelet: Kubelet) -> float:

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import httpx
-from goals import NO_GOAL, Row, single
+from figures import Row
 from ports import free_port
 from processes import Processes
 from servers import start_hub
@@ -30,7 +30,11 @@ TICKS = [
 
 
 def space_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Somebody deploys a flow to her space, the service is replaced, and she leaves the hub."""
+    """Spaces as pods.
+
+    A user of a real JupyterHub deploys a flow, the service is replaced, and the user is deleted.
+    The API server is real, and local processes stand in for pods.
+    """
     port = free_port()
     values = ("hub.enabled=true", f"hub.apiUrl=http://127.0.0.1:{port}/hub/api")
     with (
@@ -51,9 +55,7 @@ def space_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         began_s = time.monotonic()
         hub.put(flow, json={"flow": TICKS}, headers=headers).raise_for_status()
         wait_until(is_running, "her flow")
-        yield single(
-            "a new space: from request to running flow", "s", NO_GOAL, time.monotonic() - began_s
-        )
+        yield Row("a new space: from request to running flow", "s", time.monotonic() - began_s)
 
         space = kubelet.named("space-ada-plant-org---")
         process, service = space.process, kubelet.pods["vgd-spaces-0"]
@@ -62,15 +64,13 @@ def space_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         began_s = time.monotonic()
         wait_until(is_running, "her flow")
         assert space.process is process, "the space has not outlived the service"
-        yield single(
-            "the service is replaced: answers again", "s", NO_GOAL, time.monotonic() - began_s
-        )
+        yield Row("the service is replaced: answers again", "s", time.monotonic() - began_s)
 
         hub.delete("hub/api/users/ada@plant.org").raise_for_status()
         began_s = time.monotonic()
         wait_until(lambda: space.process is None, "the space's end")
         assert plane.get("persistentvolumeclaims", f"home-{space.name}") is not None
-        yield single("its owner leaves: the pod is gone", "s", NO_GOAL, time.monotonic() - began_s)
+        yield Row("its owner leaves: the pod is gone", "s", time.monotonic() - began_s)
 
 
 @contextlib.contextmanager

@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-import statistics
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, closing
+from itertools import pairwise
 from typing import Any, NamedTuple
 
 import programs
 from community.command import PALETTE, add_packages
 from community.costs import DASHBOARD
-from goals import NO_GOAL, Measure, Row, middle_of, single
+from figures import Measure, Row, beside
 from lab_driver import CHROMIUM_FLAGS, browser_path
 from nodered.flow_files import Flow
 from nodered.install import install
@@ -23,7 +23,7 @@ from live_pages.viewers import DashboardViewer, ReportViewer, Viewer
 VIEWERS = 20
 READINGS_PER_S = 10
 WINDOW = 300
-MINUTES = 10
+PEER = "Dashboard 2.0"
 
 
 def _node(id: str, type: str, *receivers: str, **fields: Any) -> dict[str, Any]:
@@ -86,21 +86,39 @@ def _first_load_kb(url: str, chart: str) -> float:
     return float(sum(sizes)) / 1000
 
 
-def _rows(name: str, samples: list[Sample], minute_s: float, growth_goal: float) -> Iterator[Row]:
+def _cpu_s(samples: list[Sample]) -> list[float]:
+    return [after.cpu_s - before.cpu_s for before, after in pairwise(samples)]
+
+
+def _memory_mb(samples: list[Sample]) -> list[float]:
+    return [sample.memory_mb for sample in samples[1:]]
+
+
+def _steadiness_rows(name: str, samples: list[Sample], duration_s: float) -> Iterator[Row]:
     first, last = samples[0], samples[-1]
     fewest = min(end - start for start, end in zip(first.readings, last.readings, strict=True))
-    sent = MINUTES * minute_s * READINGS_PER_S
+    sent = duration_s * READINGS_PER_S
     assert fewest > 0.9 * sent, f"a viewer of {name} got {fewest} of {sent} readings"
-    memory_mb = [sample.memory_mb for sample in samples]
-    yield single(f"{name}: CPU time in ten minutes", "s", NO_GOAL, last.cpu_s - first.cpu_s)
-    yield single(f"{name}: fewest readings that a viewer got", "", NO_GOAL, fewest)
-    yield single(f"{name}: memory", "MB", NO_GOAL, statistics.median(memory_mb))
-    yield single(f"{name}: largest memory growth", "MB", growth_goal, max(memory_mb) - memory_mb[0])
+    yield Row(f"{name}: fewest readings that a viewer got in {duration_s} s", "", fewest)
+    growth_mb = max(sample.memory_mb for sample in samples) - first.memory_mb
+    yield Row(f"{name}: largest memory growth in {duration_s} s", "MB", growth_mb)
 
 
-def page_rows(_: int, /, *, quick: bool) -> Iterator[Row]:
-    """Watch both pages for ten minutes, after one in which their charts fill up."""
-    minute_s = 2 if quick else 60
+def page_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """A live page.
+
+    A page shows a number and a rolling chart of 300 readings, as a live report of `vgd serve FILE`
+    and with Dashboard 2.0 (1.31.0) on Node-RED. Both servers run at the same time, and each
+    produces 10 readings a second for 20 viewers. The viewers are WebSocket clients, so drawing is
+    not measured. The live report combines readings into up to four updates a second, whereas
+    Dashboard 2.0 sends each one at once.
+
+    After a minute in which the charts fill up, each sample is one further minute, with the CPU time
+    and resident memory of all processes. The first load is what Chromium downloads without a cache
+    until the chart appears. The live report compresses its files and Node-RED does not, so a
+    compressing proxy would change that ratio.
+    """
+    minute_s = 8 if quick else 60
     programs.install("chromium")
     add_packages([DASHBOARD])
     package = DASHBOARD.rpartition("@")[0]
@@ -110,9 +128,7 @@ def page_rows(_: int, /, *, quick: bool) -> Iterator[Row]:
         vgd = stack.enter_context(Vgd(REPORT_FLOW))
         our_kb = _first_load_kb(f"http://{HOST}:{vgd.port}/line", ".chart .js-line")
         their_kb = _first_load_kb(f"http://{HOST}:{peer.port}/dashboard/line", "canvas")
-        yield middle_of("first load, against Dashboard 2.0", "times", 1, [our_kb / their_kb])
-        yield single("the live report: first load", "kB", NO_GOAL, our_kb)
-        yield single("Dashboard 2.0: first load", "kB", NO_GOAL, their_kb)
+        yield beside("first load", "kB", [our_kb], PEER, [their_kb])
 
         our_viewers: list[Viewer] = []
         their_viewers: list[Viewer] = []
@@ -120,17 +136,15 @@ def page_rows(_: int, /, *, quick: bool) -> Iterator[Row]:
             our_viewers.append(stack.enter_context(closing(ReportViewer(vgd))))
             their_viewers.append(stack.enter_context(closing(DashboardViewer(peer))))
         ours, theirs = [], []
-        for _minute in range(MINUTES + 1):
+        for _minute in range(repetitions + 1):
             time.sleep(minute_s)
             ours.append(_sample(vgd, our_viewers))
             theirs.append(_sample(peer, their_viewers))
-    ratio = (ours[-1].cpu_s - ours[0].cpu_s) / (theirs[-1].cpu_s - theirs[0].cpu_s)
-    yield middle_of("CPU time, against Dashboard 2.0", "times", 1, [ratio])
-    yield from _rows("the live report", ours, minute_s, growth_goal=5)
-    yield from _rows("Dashboard 2.0", theirs, minute_s, growth_goal=NO_GOAL)
+    yield beside("CPU time per minute", "s", _cpu_s(ours), PEER, _cpu_s(theirs))
+    yield beside("memory", "MB", _memory_mb(ours), PEER, _memory_mb(theirs))
+    yield from _steadiness_rows("VGD", ours, repetitions * minute_s)
+    yield from _steadiness_rows(PEER, theirs, repetitions * minute_s)
 
 
 PARTS: dict[str, Measure] = {"pages": page_rows}
 """Part to what measures it."""
-
-ABOUT = "One run, over all processes of each server; on {machine[cpu]}, {machine[cores]} cores."

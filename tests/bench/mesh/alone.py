@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any
 
 from faults.islands import Islands, may_be_made
-from goals import Row, middle_of, single
+from figures import Row, fault_count, middle_of
 from ports import free_port
 from processes import VGD, Processes
 from servers import run_platform, settings_of
@@ -130,16 +130,21 @@ class Device:
 
 
 def alone_rows(repetitions: int, *, quick: bool) -> Iterator[Row]:
-    """Measure the trial, with cables where this machine allows that."""
+    """A device that is offline.
+
+    Two local workers write into one table, and one is cut off and restarted. Where network
+    namespaces are not available, the server stops instead. A lost row or a duplicated flow fails
+    the run.
+    """
     outcomes = []
     for _ in range(1 if quick else repetitions):
         with tempfile.TemporaryDirectory(prefix="vgd-bench-") as name:
             outcomes.append(asyncio.run(trial(Path(name), Islands() if may_be_made() else None)))
-    yield middle_of("flows run after a reboot offline", "s", 3, [o.boot_s for o in outcomes])
-    yield middle_of("flows adopted after reconnecting", "s", 10, [o.adoption_s for o in outcomes])
-    yield middle_of("tables equal after the last write", "s", 3, [o.equal_s for o in outcomes])
-    yield single("flows restarted or duplicated", "", 1, sum(o.restarts for o in outcomes))
-    yield single("rows lost", "", 1, sum(o.lost_rows for o in outcomes))
+    yield middle_of("flows run after a reboot offline", "s", [o.boot_s for o in outcomes])
+    yield middle_of("flows adopted after reconnecting", "s", [o.adoption_s for o in outcomes])
+    yield middle_of("tables equal after the last write", "s", [o.equal_s for o in outcomes])
+    yield fault_count("flows restarted or duplicated", "", sum(o.restarts for o in outcomes))
+    yield fault_count("rows lost", "", sum(o.lost_rows for o in outcomes))
 
 
 async def trial(folder: Path, islands: Islands | None) -> Outcome:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from goals import Measure
+from figures import Measure
 
 from mesh import cores, histories, takeover
 from mesh.alone import alone_rows
@@ -29,8 +29,3 @@ PARTS: dict[str, Measure] = {
     "mesh-32-cores": cores.plan_rows,
 }
 """Part to what measures it; each name begins with ``mesh-``."""
-
-ABOUT = (
-    "On {machine[cpu]}, {machine[cores]} cores, Python {machine[python]}: servers, etcd and "
-    "workers are processes of this one machine."
-)

@@ -12,7 +12,7 @@ from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 
-from goals import NO_GOAL, Row, middle_of, single
+from figures import Row, middle_of
 from nodered.flow_files import Flow
 from nodered.install import install
 from nodered.runtimes import HOST, NodeRed, Runtime, Vgd
@@ -96,7 +96,11 @@ def _request_ms(runtime: Runtime) -> float:
 
 
 def speed_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Yield how long four independent tabs take in Node-RED, in one process and in two."""
+    """Serving with two processes.
+
+    Four independent tabs run on Node-RED and on `vgd serve` with one and with two processes. The
+    figure is the elapsed time until all have finished, and the first round does not count.
+    """
     node_red = install()
     starts = {
         "Node-RED": lambda flow: NodeRed(flow, node_red),
@@ -113,15 +117,13 @@ def speed_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             with begin(flow) as runtime:
                 rounds_s = [_round_s(runtime, number + 1) for number in range(repetitions + 1)][1:]
                 took_s[name] = statistics.median(rounds_s)
-                yield middle_of(f"{TABS} tabs of {load}, {name}", "s", NO_GOAL, rounds_s)
+                yield middle_of(f"{TABS} tabs of {load}, {name}", "s", rounds_s)
                 if load == "change nodes":
-                    yield middle_of(
-                        f"an HTTP request, {name}", "ms", NO_GOAL, [_request_ms(runtime)]
-                    )
-                    yield single(f"resident memory, {name}", "MiB", NO_GOAL, runtime.memory_mib())
-        for other, goal in (("1 process", 70), ("Node-RED", 100)):
+                    yield middle_of(f"an HTTP request, {name}", "ms", [_request_ms(runtime)])
+                    yield Row(f"resident memory, {name}", "MiB", runtime.memory_mib())
+        for other in ("1 process", "Node-RED"):
             share = 100 * took_s["2 processes"] / took_s[other]
-            yield single(f"{load}: time of 2 processes against {other}", "%", goal, share)
+            yield Row(f"{load}: time of 2 processes against {other}", "%", share)
 
 
 def plant(tabs: int, seed: int) -> dict[str, dict[str, Any]]:
@@ -143,7 +145,11 @@ def plant(tabs: int, seed: int) -> dict[str, dict[str, Any]]:
 
 
 def plan_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Yield how evenly random plants fill 32 processes, if every node makes the same work."""
+    """Planning for 32 processes.
+
+    Random projects are distributed over 32 processes without running them, on the assumption that
+    every node causes the same work.
+    """
     for tabs in (200, 1000):
         fullest, above_best, planning_ms = [], [], []
         for seed in range(2 if quick else 4 * repetitions):
@@ -158,6 +164,6 @@ def plan_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             fullest.append(100 * max(loads.values()) / len(nodes))
             above_best.append(100 * (max(loads.values()) / best - 1))
         name = f"{tabs} tabs on {CORES} cores, simulated"
-        yield middle_of(f"{name}: nodes in the fullest process", "%", 10, fullest)
-        yield middle_of(f"{name}: above the best plan", "%", 5, above_best)
-        yield middle_of(f"{name}: planning", "ms", 2 * tabs, planning_ms)
+        yield middle_of(f"{name}: nodes in the fullest process", "%", fullest)
+        yield middle_of(f"{name}: above the best plan", "%", above_best)
+        yield middle_of(f"{name}: planning", "ms", planning_ms)

@@ -22,7 +22,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from goals import Row, middle_of, single, worst_of
+from figures import Row, fault_count, middle_of, worst_of
 from waiting import wait_until
 
 from mesh.machines import (
@@ -46,7 +46,12 @@ LIMIT_S = 90.0
 
 
 def rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Play 20 histories per repetition."""
+    """Random faults in three servers.
+
+    Each repetition plays 20 histories of two random faults against three servers with etcd, in
+    network namespaces. Afterward, all replicas must be equal and hold every acknowledged write. The
+    outage after killing all three is a 95th percentile.
+    """
     if not is_possible():
         print("mesh-histories needs root, unshare, nft and etcd; it is left out")
         return
@@ -63,14 +68,14 @@ def summary(histories: list[dict[str, Any]]) -> Iterator[Row]:
     writes = sum(history["acknowledged"] for history in histories)
     print(f"{len(histories)} histories, {len(faults)} faults, {writes:,} acknowledged writes")
     lost = max(history["lost"] for history in histories)
-    yield single("fault histories: acknowledged writes lost", "writes", 1, lost)
+    yield fault_count("fault histories: acknowledged writes lost", "writes", lost)
     unequal = sum(not history["is_equal"] for history in histories)
-    yield single("fault histories: replicas that differ", "histories", 1, unequal)
+    yield fault_count("fault histories: replicas that differ", "histories", unequal)
     of_one = [fault["gap_s"] for fault in faults if fault["kind"] != "restart all"]
-    yield single("no writes after a fault of one server, longest", "s", 5, max(of_one, default=0))
+    yield Row("no writes after a fault of one server, longest", "s", max(of_one, default=0))
     if of_all := [fault["gap_s"] for fault in faults if fault["kind"] == "restart all"]:
-        yield worst_of("no writes after all three were killed", "s", 5, of_all)
-    yield middle_of("commit on three servers, in memory", "ms", 25, [h["ms"] for h in histories])
+        yield worst_of("no writes after all three were killed", "s", of_all)
+    yield middle_of("commit on three servers, in memory", "ms", [h["ms"] for h in histories])
 
 
 class Trio:

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from goals import Row, single, worst_of
+from figures import Row, worst_of
 from waiting import wait_until
 
 from vgd_kernel.services.security.authority import Authority
@@ -80,20 +80,28 @@ def five(*, mdns: bool) -> tuple[float, float, float]:
 
 
 def five_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Measure five whole members."""
+    """Membership of five processes.
+
+    Five members run on the loopback interface. The figures are 95th percentiles of the time until
+    all know of a new, frozen or killed member.
+    """
     rounds = 1 if quick else repetitions
     by_mdns, by_address = ([five(mdns=mdns) for _ in range(rounds)] for mdns in (True, False))
     for way, times in (("mDNS", by_mdns), ("a bootstrap address", by_address)):
         yield worst_of(
-            f"5 members: all discover a new member by {way}", "ms", 250, [t[0] for t in times]
+            f"5 members: all discover a new member by {way}", "ms", [t[0] for t in times]
         )
     for index, fault in ((1, "hang"), (2, "crash")):
         times = [each[index] for each in by_mdns + by_address]
-        yield worst_of(f"5 members: all detect a {fault}", "ms", 2000, times)
+        yield worst_of(f"5 members: all detect a {fault}", "ms", times)
 
 
 def many_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Measure 500 members of the gossip in five processes, at the pace ``large``."""
+    """Membership of 500.
+
+    Five local processes hold 500 members of the gossip protocol, at the pace `large`. After a quiet
+    minute, one more member joins and is killed.
+    """
     count, calm_s = (100, 5) if quick else (500, 60)
     share = count // 5
     with contextlib.ExitStack() as stack:
@@ -110,17 +118,16 @@ def many_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         victim = Child(stack, "gossip", count, 1, "large", seed)
         wait_until(lambda: victim.says)
         wait_until(lambda: all(child.says["least"] > count for child in children))
-        yield single(
+        yield Row(
             f"{count} members: all discover a new member",
             "s",
-            2,
             time.time() - victim.lines[0]["time"],
         )
         began_s, id = time.time(), f"{count:024}"
         victim.process.kill()
         wait_until(lambda: all(child.says["deaths"].get(id, 0) >= share for child in children))
-        yield single(f"{count} members: all detect a crash", "s", 20, time.time() - began_s)
+        yield Row(f"{count} members: all detect a crash", "s", time.time() - began_s)
         wrongly = {name for child in children for name in child.says["deaths"]} - {id}
-        yield single(
-            f"{count} members: false failure reports, joining and {calm_s} s", "", 1, len(wrongly)
+        yield Row(
+            f"{count} members: false failure reports, joining and {calm_s} s", "", len(wrongly)
         )

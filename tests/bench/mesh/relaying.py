@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
-from goals import Row, single, worst_of
+from figures import Row, fault_count, worst_of
 from patience import PATIENCE_S
 from processes import VGD, Processes
 from servers import run_platform, settings_of
@@ -131,12 +131,16 @@ async def _cuts(count: int) -> list[Row]:
             numbers = list(scene.arrived)
     wrong = scene.sent - len(numbers) + sum(a > b for a, b in itertools.pairwise(numbers))
     return [
-        worst_of("path cut: messages arrive through a third member", "ms", 3000, gaps_ms),
-        worst_of("path restored: the map shows it as direct", "ms", 5000, back_ms),
-        single("path cut and restored: messages lost or out of order", "", 1, wrong),
+        worst_of("path cut: messages arrive through a third member", "ms", gaps_ms),
+        worst_of("path restored: the map shows it as direct", "ms", back_ms),
+        fault_count("path cut and restored: messages lost or out of order", "", wrong),
     ]
 
 
 def relay_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Cut and mend the path several times."""
+    """Relaying around a broken path.
+
+    A proxy between two of three local workers silently drops all traffic and later passes it again.
+    Times are 95th percentiles. A lost or reordered message fails the run.
+    """
     yield from asyncio.run(_cuts(2 if quick else 2 * repetitions))

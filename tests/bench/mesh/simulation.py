@@ -21,7 +21,7 @@ from collections.abc import Iterator
 
 import kinship
 import numpy as np
-from goals import Row, single, worst_of
+from figures import Row, worst_of
 
 from vgd_kernel.features.deployments.mesh.kinship_gossip import PACES
 
@@ -111,14 +111,14 @@ class Swarm:
 
 
 def simulated_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Simulate 500, 1,000 and 10,000 members at the pace ``large``."""
+    """Simulated membership.
+
+    A model of the gossip protocol's rules, not its code, runs at the pace `large` with 2% packet
+    loss and no limit on bandwidth or CPU. Times are 95th percentiles over 100 seeds.
+    """
     for count in (500, 1000, 10_000):
         swarms = [Swarm(count, "large", seed) for seed in range(10 if quick else 100)]
         name = f"simulated, {count:,} members"
-        yield worst_of(
-            f"{name}: all discover a new member", "s", 5, [s.newcomer_s() for s in swarms]
-        )
-        yield worst_of(f"{name}: all detect a crash", "s", 30, [s.death_s() for s in swarms])
-        yield single(
-            f"{name}: false failure reports", "", 1, sum(s.is_buried_alive() for s in swarms)
-        )
+        yield worst_of(f"{name}: all discover a new member", "s", [s.newcomer_s() for s in swarms])
+        yield worst_of(f"{name}: all detect a crash", "s", [s.death_s() for s in swarms])
+        yield Row(f"{name}: false failure reports", "", sum(s.is_buried_alive() for s in swarms))

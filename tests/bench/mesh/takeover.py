@@ -22,7 +22,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
-from goals import Row, single
+from figures import Row, fault_count
 from processes import VGD
 from waiting import wait_until
 
@@ -50,21 +50,24 @@ T = TypeVar("T")
 
 
 def rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Play each fault once."""
+    """Losing the leading server.
+
+    Three servers and a worker run in network namespaces, and the leader's machine loses its power
+    or its network. Two flows commit counts, one on the leader's own worker and one elsewhere. A
+    lost count or a flow that runs twice fails the run.
+    """
     if not is_possible():
         print("mesh-takeover needs root, unshare, nft and etcd; it is left out")
         return
     for fault in FAULTS[: 1 if quick else None]:
         (figures,) = results_of(apart("mesh.takeover", fault))
-        yield single(f"leader {fault}: another server accepts changes", "s", 5, figures["leads_s"])
-        yield single(f"leader {fault}: downtime of its flow", "s", 10, figures["own"]["still_s"])
-        yield single(
-            f"leader {fault}: downtime of another flow", "s", 10, figures["far"]["still_s"]
-        )
+        yield Row(f"leader {fault}: another server accepts changes", "s", figures["leads_s"])
+        yield Row(f"leader {fault}: downtime of its flow", "s", figures["own"]["still_s"])
+        yield Row(f"leader {fault}: downtime of another flow", "s", figures["far"]["still_s"])
         for what in ("twice", "lost"):
             name = {"twice": "messages while it ran twice", "lost": "committed counts lost"}[what]
             count = figures["own"][what] + figures["far"][what]
-            yield single(f"leader {fault}: {name}", "messages", 1, count)
+            yield fault_count(f"leader {fault}: {name}", "messages", count)
 
 
 class Site:

@@ -2,19 +2,17 @@
 
 from __future__ import annotations
 
-import statistics
-import sys
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 from typing import Literal
-from urllib.error import URLError
+
+from figures import Row, beside
 
 from nodered.flow_files import Flow
-from nodered.install import Installation
+from nodered.install import Installation, install
 from nodered.python_bodies import with_python
-from nodered.rows import Row, row
-from nodered.runtimes import NodeRed, Runtime, RuntimeFailedError, Vgd
+from nodered.runtimes import NodeRed, Runtime, Vgd
 
 Contestant = Literal["node-red", "vgd", "vgd-python"]
 
@@ -27,9 +25,6 @@ Values = dict[Contestant, dict[str, list[float]]]
 Vary = Callable[[Contestant, Flow], Flow]
 """Returns a contestant's own version of a flow."""
 
-FAILURES = (RuntimeFailedError, URLError, ConnectionError, TimeoutError)
-"""What a runtime that does not do what is asked raises."""
-
 
 def _same(contestant: Contestant, flow: Flow) -> Flow:
     return flow
@@ -40,17 +35,13 @@ class Contest:
     """How to measure.
 
     Attributes:
-        installation: Where Node-RED is.
         repetitions: Of each measurement.
-        quick: Less of everything; the figures only show that it works.
-        failures: What could not be measured, filled as it happens.
+        installation: Where Node-RED is.
         vgd: How VGD is started.
     """
 
-    installation: Installation
-    repetitions: int = 5
-    quick: bool = False
-    failures: list[str] = field(default_factory=list)
+    repetitions: int
+    installation: Installation = field(default_factory=install)
     vgd: type[Vgd] = Vgd
 
     def starters(
@@ -76,38 +67,23 @@ class Contest:
             found["vgd-python"] = lambda: self.vgd(python)
         return found
 
-    def fail(self, name: str, contestant: Contestant, error: Exception) -> None:
-        """Note that something could not be measured."""
-        self.failures.append(f"{name}, {contestant}: {error}")
-        print(f"failed: {self.failures[-1]}", file=sys.stderr)
-
     def in_turn(
-        self, name: str, flow: Flow, measure: Measure, *, vary: Vary = _same, in_python: bool = True
+        self, flow: Flow, measure: Measure, *, vary: Vary = _same, in_python: bool = True
     ) -> Values:
         """Measure a flow on every runtime, one after the other, again and again.
 
-        A runtime that fails is left out from then on. An idle one costs nothing, so all of them
-        are up at once. The first round warms up and is not kept.
+        An idle runtime costs nothing, so all of them are up at once. The first round warms up
+        and is not kept.
         """
         values: Values = {}
+        starters = self.starters(flow, vary=vary, in_python=in_python)
         with ExitStack() as stack:
-            running: dict[Contestant, Runtime] = {}
-            for contestant, start in self.starters(flow, vary=vary, in_python=in_python).items():
-                try:
-                    running[contestant] = stack.enter_context(start())
-                except FAILURES as error:
-                    self.fail(name, contestant, error)
+            running = {name: stack.enter_context(start()) for name, start in starters.items()}
             for number in range(1 + self.repetitions):
-                for contestant, runtime in tuple(running.items()):
-                    try:
-                        found = measure(runtime)
-                    except FAILURES as error:
-                        del running[contestant]
-                        values.pop(contestant, None)
-                        self.fail(name, contestant, error)
-                        continue
+                for contestant, runtime in running.items():
+                    figures = measure(runtime)
                     if number:
-                        keep(values.setdefault(contestant, {}), found)
+                        keep(values.setdefault(contestant, {}), figures)
         return values
 
 
@@ -117,12 +93,16 @@ def keep(values: dict[str, list[float]], found: Mapping[str, float]) -> None:
         values.setdefault(suffix, []).append(value)
 
 
-def rows_of(name: str, unit: str, values: Values) -> Iterator[Row]:
-    """Return a row per suffix, and one more when Python bodies were measured too."""
-    base = values.get("node-red", {})
-    endings: dict[Contestant, str] = {"vgd": "", "vgd-python": "-python"}
-    for contestant, ending in endings.items():
-        for suffix, numbers in values.get(contestant, {}).items():
-            if suffix in base:
-                theirs, ours = statistics.median(base[suffix]), statistics.median(numbers)
-                yield row(f"{name}{suffix}{ending}", unit, theirs, ours)
+def rows_of(name: str, unit: str, values: Values, suffix: str = "") -> Iterator[Row]:
+    """Yield the row of one figure, and another if Python bodies were measured too."""
+    theirs = values["node-red"][suffix]
+    yield beside(name + suffix, unit, values["vgd"][suffix], "Node-RED", theirs)
+    if "vgd-python" in values:
+        ours = values["vgd-python"][suffix]
+        yield beside(f"{name}{suffix} (VGD's functions in Python)", unit, ours, "Node-RED", theirs)
+
+
+def require_python_engine(runtime: Runtime) -> None:
+    """Fail if a flow whose figures are published as the Python engine's runs elsewhere."""
+    log = "\n".join(runtime.lines())
+    assert "runs in Node-RED's runtime" not in log, log

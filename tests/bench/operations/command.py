@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from goals import Measure
+from figures import Measure
 
 from operations import detection, history, outbox, recovery, retention, rollouts, series, telemetry
 
@@ -17,5 +17,3 @@ PARTS: dict[str, Measure] = {
     **detection.PARTS,
 }
 """Part to what measures it; every name begins with ``operations-``."""
-
-ABOUT = "Medians, counts and worst cases on {machine[cpu]}, {machine[cores]} cores."

@@ -18,7 +18,7 @@ from datetime import datetime
 from itertools import pairwise
 from pathlib import Path
 
-from goals import Measure, Row
+from figures import Measure, Row
 
 from operations import traces
 from operations.traces import DAY, DAYS, Trace
@@ -51,28 +51,30 @@ WORKERS = {"w": WorkerReading("w", 0.1)}
 
 
 def detection_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Count alarms on traces without a fault, and take the leads on those with one."""
+    """Early warnings on generated traces.
+
+    The product's analysis, forecasts and healer process generated metrics with and without a fault,
+    and every incident counts as an alarm. Forecasts are made every ten minutes instead of every
+    minute.
+    """
     count = 2 if quick else 20
     clean = [alarms(traces.generate(seed)) for seed in range(2000, 2000 + 2 * count)]
     per_day = sum(map(len, clean)) / (len(clean) * (DAYS - FROM / DAY))
-    yield _row("traces: false alarms", "a day", 0.1, per_day, len(clean))
+    yield Row("traces: false alarms", "a day", per_day, len(clean))
     for fault, kinds in (("leak", {"memory"}), ("disk", {"disk"})):
         leads = [lead(traces.generate(seed, fault), kinds) for seed in range(3000, 3000 + count)]
-        yield _row(f"traces, {fault}: seen less than 2 h ahead", "traces", 1, _late(leads), count)
-        # a row is reached below its goal, so a lead is a time before the impact: negative
-        yield _row(f"traces, {fault}: median alarm", "min", -120, -statistics.median(leads), count)
-        yield _row(f"traces, {fault}: latest alarm", "min", -120, -min(leads), count)
+        yield Row(f"traces, {fault}: seen less than 2 h ahead", "traces", _late(leads), count)
+        yield Row(f"traces, {fault}: median warning time", "min", statistics.median(leads), count)
+        yield Row(f"traces, {fault}: shortest warning time", "min", min(leads), count)
     slow = (traces.generate(seed, "slow") for seed in range(3000, 3000 + count))
     leads = [lead(trace, {"slow", "backlog"}) for trace in slow]
-    yield _row("traces, slow service: median alarm", "min", 15, -statistics.median(leads), count)
+    yield Row(
+        "traces, slow service: median delay of the alarm", "min", -statistics.median(leads), count
+    )
 
 
 def _late(leads: Sequence[int]) -> int:
     return sum(minutes < 120 for minutes in leads)
-
-
-def _row(name: str, unit: str, goal: float, value: float, samples: int) -> Row:
-    return Row(name, unit, round(value, 3), goal, round(value, 3), samples)
 
 
 def lead(trace: Trace, kinds: set[str]) -> int:
@@ -128,9 +130,10 @@ def _outlook(
 
 
 def water_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Take the hourly flow of a water main for a worker's load, with a limit just above its usual.
+    """Early warnings on a real series.
 
-    The series has four real disturbances, so not every alarm is false; all are counted.
+    The hourly flow of a water main, which comes with river, stands for a worker's load, with a
+    limit 10% above its median. All alarms count, although the series has four real disturbances.
     """
     hours = water_flow()
     times, values = [], []
@@ -145,9 +148,7 @@ def water_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
         add_predictions(findings, _outlook(times, {"cpu": values}, limits, time_s), seen)
         healer.handle(Round(findings, time_s, 300.0))
     weeks = (times[-1] - times[0]) / (7 * 86400)
-    yield _row(
-        "river's water-flow.csv: alarms", "a week", 1, len(healer.incidents) / weeks, len(hours)
-    )
+    yield Row("river's water-flow.csv: alarms", "a week", len(healer.incidents) / weeks, len(hours))
 
 
 def water_flow() -> list[tuple[float, float]]:

@@ -10,7 +10,7 @@ import asyncio
 import time
 from collections.abc import Iterator
 
-from goals import NO_GOAL, Measure, Row, middle_of
+from figures import Measure, Row, middle_of
 
 from operations.telemetry import CHAIN, chain, hop_us
 from vgd_kernel.engine import Run, RunOptions
@@ -47,14 +47,19 @@ async def history_rows(rounds: int) -> list[Row]:
     steps_us = [each / MESSAGES / CHAIN * 1e6 for each in added_s]
     shares = [each / COLLECT_EVERY_S * 100 for each in added_s]
     return [
-        middle_of("history: added to a recorded step", "µs", NO_GOAL, steps_us),
-        middle_of("history: 200 steps a second, all recorded", "% of a core", 3, shares),
-        middle_of("history: a busy flow, between samples", "%", 1, [100 * (x - 1) for x in busy]),
+        middle_of("history: added to a recorded step", "µs", steps_us),
+        middle_of("history: 200 steps a second, all recorded", "% of a core", shares),
+        middle_of("history: a busy flow, between samples", "%", [100 * (x - 1) for x in busy]),
     ]
 
 
 def rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Measure a quiet and a busy flow."""
+    """The message history.
+
+    Runs with and without a history take turns, and their CPU times are compared. A worker records
+    every message until its budget is spent, so the cost is highest at the rate that just stays
+    within the budget. A negative value is noise.
+    """
     yield from asyncio.run(history_rows(1 if quick else 4 * repetitions))
 
 

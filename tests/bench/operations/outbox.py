@@ -13,7 +13,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from goals import Measure, Row, single
+from figures import Measure, Row, fault_count
 
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.features.edge.files import LocalFiles
@@ -64,20 +64,25 @@ def _killed(folder: Path, count: int, kills: int) -> list[int]:
 
 
 def outbox_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Send messages through an outbox, and kill the process that sends a backlog."""
+    """The outbox.
+
+    An *outbox* node passes on 20,000 messages, and the figure is their mean CPU time. Then a
+    process that sends such a backlog is killed repeatedly. A lost or reordered message fails the
+    run.
+    """
     count, kills = (1000, 1) if quick else (20_000, 2 * repetitions)
     with tempfile.TemporaryDirectory() as folder:
         began_s = time.process_time()
         asyncio.run(_pass_through(Path(folder), count))
         cost_us = (time.process_time() - began_s) / count * 1e6
-        yield single("outbox: a message in, to disk and out", "us of CPU", 500, cost_us)
+        yield Row("outbox: a message in, to disk and out", "us of CPU", cost_us)
     with tempfile.TemporaryDirectory() as folder:
         numbers = _killed(Path(folder), count, kills)
     firsts = list(dict.fromkeys(numbers))
     wrong = count - sum(number == at for at, number in enumerate(firsts))
-    yield single("outbox, killed while it sends: lost or out of order", "messages", 1, wrong)
+    yield fault_count("outbox, killed while it sends: lost or out of order", "messages", wrong)
     repeated = (len(numbers) - len(firsts)) / kills
-    yield single("outbox, killed while it sends: repeated, each kill", "messages", 101, repeated)
+    yield Row("outbox, killed while it sends: repeated, each kill", "messages", repeated)
 
 
 PARTS: dict[str, Measure] = {"operations-outbox": outbox_rows}

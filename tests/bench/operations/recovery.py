@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from cluster.platform import own_cluster
 from cluster.recovering import TICKS
-from goals import Measure, Row, middle_of
+from figures import Measure, Row, middle_of
 from waiting import until
 
 from vgd_kernel.features.deployments.control.placement_state import LOSSES_ALLOWED
@@ -20,12 +20,16 @@ KILLS = 20
 
 
 def recovery_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Kill the worker of a flow again and again, with a second worker and without one."""
-    for workers, what, goal_s in ((2, "two workers", 1), (1, "its only worker", 5)):
+    """Repeated crashes of a worker.
+
+    A flow's worker is killed 20 times, with and without a second worker. The figure is the flow's
+    downtime.
+    """
+    for workers, what in ((2, "two workers"), (1, "its only worker")):
         outages_s = asyncio.run(_outages_s(workers, 2 if quick else KILLS))
         name = f"{len(outages_s)} kills, {what}"
-        yield middle_of(f"{name}: median recovery", "s", min(2, goal_s / 2), outages_s)
-        yield middle_of(f"{name}: longest", "s", goal_s, [max(outages_s)])
+        yield middle_of(f"{name}: median recovery", "s", outages_s)
+        yield Row(f"{name}: longest", "s", max(outages_s), len(outages_s))
 
 
 async def _outages_s(workers: int, kills: int) -> list[float]:

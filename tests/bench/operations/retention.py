@@ -1,9 +1,4 @@
-"""What it costs to retain the last data of every node, in CPU time.
-
-Runs with and without retention take turns, and the sums of all rounds are compared: retention
-works in rare moments, which a minimum or a median would hide. Its budget grows with the
-clock, also in the turns of the other runs, so the cost with a canvas is overstated.
-"""
+"""What it costs to retain the last data of every node, in CPU time."""
 
 from __future__ import annotations
 
@@ -13,7 +8,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
-from goals import Measure, Row, single
+from figures import Measure, Row
 
 from operations.telemetry import CHAIN, chain
 from vgd_kernel.engine import Run, RunOptions
@@ -71,14 +66,22 @@ async def shape_rows(shape: str, seconds: float) -> list[Row]:
         await run.stop()
     once_ms, later = (first[2] - first[0]) * 1000, (detached_s / plain_s - 1) * 100
     return [
-        single(f"retention, {shape}: canvas attached", "%", 3, (attached_s / plain_s - 1) * 100),
-        single(f"retention, {shape}: no canvas, later", "%", 1, later),
-        single(f"retention, {shape}: no canvas, once per run", "ms", 1, once_ms),
+        Row(f"retention, {shape}: canvas attached", "%", (attached_s / plain_s - 1) * 100),
+        Row(f"retention, {shape}: no canvas, later", "%", later),
+        Row(f"retention, {shape}: no canvas, once per run", "ms", once_ms),
     ]
 
 
 def rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Measure every shape of traffic."""
+    """Keeping each node's last data.
+
+    Runs with and without retention take turns, and their total CPU times are compared, because a
+    median would hide work that happens rarely. A negative value is noise. Retention's budget also
+    grows during the other runs' turns, which overstates the cost with a canvas.
+
+    Even without a canvas, a run in a notebook copies its first messages so that you can inspect
+    them, unless you pass `keep_data=False`. The other rows exclude that one-time cost.
+    """
     for shape in SHAPES:
         yield from asyncio.run(shape_rows(shape, 0.5 if quick else 2.0 * repetitions))
 

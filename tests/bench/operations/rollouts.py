@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster.platform import own_cluster
-from goals import NO_GOAL, Measure, Row, single
+from figures import Measure, Row, fault_count
 from waiting import until
 
 from operations.judging import BASE_RATE, FAULTS, SHAPES, is_stopped, simulate
@@ -26,8 +26,6 @@ LABELS = {"canary": "canary", "judged": "in place"}
 RATE = 5000
 """Messages a second."""
 
-NONE = 1
-"""The goal of a count that must be 0."""
 
 WARM_S = 5.0
 """The old revision runs so long before the rollout."""
@@ -81,7 +79,7 @@ async def _shift() -> list[Row]:
         result = await plant.account()
     name = f"shift 0, 10, 25, 50, 100, 0 % at {RATE:,} messages/s"
     return [
-        Row(f"{name}: {what}", "messages", count, NONE, count, result.sent)
+        fault_count(f"{name}: {what}", "messages", count, result.sent)
         for what, count in (
             ("lost", result.lost), ("doubled", result.doubled), ("out of order", result.late)
         )
@@ -101,9 +99,9 @@ async def _kill() -> list[Row]:
         result = await plant.account()
     name = "the canary killed at 50 %"
     return [
-        Row(f"{name}: lost", "messages", result.lost, NONE, result.lost, result.sent),
-        Row(f"{name}: out of order", "messages", result.late, NONE, result.late, result.sent),
-        Row(f"{name}: redelivered", "messages", result.doubled, RATE, result.doubled, result.sent),
+        fault_count(f"{name}: lost", "messages", result.lost, result.sent),
+        fault_count(f"{name}: out of order", "messages", result.late, result.sent),
+        Row(f"{name}: redelivered", "messages", result.doubled, result.sent),
     ]
 
 
@@ -113,17 +111,26 @@ async def _back(strategy: Strategy) -> list[Row]:
         await plant.deploy("bad", 10 * BASE_RATE, strategy=strategy)
         assert await plant.until_over() == "rolled back"
         name = f"errors x10, {LABELS[strategy]}: from the deploy until the old revision runs alone"
-        return [single(name, "s", NO_GOAL, time.monotonic() - began_s)]
+        return [Row(name, "s", time.monotonic() - began_s)]
 
 
 def shifting(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Measure rollouts of a flow under load, on worker processes."""
+    """Rollouts under load.
+
+    Numbered messages pass through local workers while a rollout shifts traffic, its canary is
+    killed, or its new revision fails ten times as often. A message that is lost or reordered during
+    the first two fails the run.
+    """
     for scenario in (_shift, _kill, lambda: _back("canary"), lambda: _back("judged")):
         yield from asyncio.run(scenario())
 
 
 def judging(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Count the simulated rollouts that are stopped without a fault, and not stopped with one."""
+    """Wrong decisions of rollouts.
+
+    Simulated rollouts run with fixed seeds. The figure is the share that is stopped although the
+    revisions do not differ, or is not stopped although the new one has a fault.
+    """
     count = 20 if quick else 1000
     strategies: tuple[Strategy, ...] = ("canary", "judged")
     for strategy in strategies:
@@ -132,7 +139,7 @@ def judging(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             courses = (simulate(rng, strategy, 1, rate=rate, step_s=2) for _ in range(count))
             share = 100 * sum(map(is_stopped, courses)) / count
             name = f"no difference, {LABELS[strategy]}, {rate:,} messages/s: rolled back or held"
-            yield Row(name, "%", share, 1.01, share, count)
+            yield Row(name, "%", share, count)
         # in place, the latency of a flow with long waits has no baseline
         shapes = (SHAPES if strategy == "canary" else SHAPES[:2]) * max(1, count // 100)
         for fault in FAULTS:
@@ -140,7 +147,7 @@ def judging(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             courses = (simulate(rng, strategy, 1, step_s=2, fault=fault, shape=s) for s in shapes)
             share = 100 * sum(not is_stopped(course) for course in courses) / len(shapes)
             name = f"{fault}, {LABELS[strategy]}, 100 messages/s: neither rolled back nor held"
-            yield Row(name, "%", share, 5.01, share, len(shapes))
+            yield Row(name, "%", share, len(shapes))
 
 
 PARTS: dict[str, Measure] = {"operations-shifting": shifting, "operations-judging": judging}

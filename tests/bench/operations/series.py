@@ -11,7 +11,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from goals import Measure, Row, middle_of, single
+from figures import Measure, Row, middle_of
 
 from vgd_kernel.features.monitoring.series.levels import levels_of
 from vgd_kernel.features.monitoring.series.overview import overview_at, overview_now
@@ -24,7 +24,11 @@ START_S = 500_000 * HOUR_S
 
 
 def store_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Record an hour of noisy series every 5 s, roll it up, and read one of them."""
+    """Storing time series.
+
+    The store records an hour of 4,000 noisy series at intervals of five seconds and rolls them up.
+    Times are CPU time, and the share of a core is scaled to 100,000 points a second.
+    """
     rng = random.Random(1)
     keys = [series_key("level", flow=str(number)) for number in range(50 if quick else 4000)]
     rounds = [[(key, round(rng.gauss(100, 5), 2)) for key in keys] for _ in range(61)]
@@ -38,14 +42,14 @@ def store_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             store.append(moment, rounds[number % len(rounds)])
         points = len(keys) * len(moments)
         share = (time.process_time() - began_s) / points * 100_000 * 100
-        yield single("series: 100,000 points a second, rolled up", "% of a core", 25, share)
-        yield single("series: a noisy point on disk", "bytes", 16, store.size_bytes() / points)
+        yield Row("series: 100,000 points a second, rolled up", "% of a core", share)
+        yield Row("series: a noisy point on disk", "bytes", store.size_bytes() / points)
         times_ms = []
         for number in range(10 * repetitions):
             began_s = time.process_time()
             store.read("level", {"flow": str(number)}, start_s=START_S, end_s=moments[-1])
             times_ms.append((time.process_time() - began_s) * 1000)
-    yield middle_of("series: reading an hour of one", "ms", 4, times_ms)
+    yield middle_of("series: reading an hour of one", "ms", times_ms)
 
 
 def _snapshot(time_s: float, flows: int) -> Snapshot:
@@ -69,7 +73,11 @@ def _snapshot(time_s: float, flows: int) -> Snapshot:
 
 
 def overview_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """What the server spends on 500 flows for each snapshot, and for each look of the panel."""
+    """The health overview.
+
+    The figures are the CPU time to record a generated snapshot of 500 flows, and to build the
+    overview for now and for a past moment.
+    """
     flows = 20 if quick else 500
     running = {"state": "running", "desired": "running", "reason": "", "revision": 1}
     deployments = [{"name": str(number), **running} for number in range(flows)]
@@ -90,7 +98,7 @@ def overview_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             timed("current health overview", overview_now, snapshot, deployments, [])
             timed("past health overview", overview_at, store, START_S, within_s=15)
     for name, values in times_ms.items():
-        yield middle_of(f"500 flows: {name}", "ms", 150 if "current" in name else 500, values)
+        yield middle_of(f"500 flows: {name}", "ms", values)
 
 
 PARTS: dict[str, Measure] = {"operations-series": store_rows, "operations-overview": overview_rows}

@@ -6,7 +6,7 @@ import asyncio
 import time
 from collections.abc import Iterator
 
-from goals import Measure, Row, middle_of, single
+from figures import Measure, Row, middle_of
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.features.deployments.replicas import copy_labels
@@ -61,14 +61,14 @@ async def tracing_rows(rounds: int) -> list[Row]:
     for run in (plain, off, on):
         await run.stop()
     return [
-        single(
+        Row(
             "tracing: disabled again, compared with never enabled",
             "% a hop",
-            1,
             (off_us / plain_us - 1) * 100,
+            rounds,
         ),
-        single("tracing: on, added to a hop not sampled", "µs", 1, on_us - plain_us),
-        single("tracing: added to a sampled hop", "µs", 35, traced_us - plain_us),
+        Row("tracing: on, added to a hop not sampled", "µs", on_us - plain_us, rounds),
+        Row("tracing: added to a sampled hop", "µs", traced_us - plain_us, 10),
     ]
 
 
@@ -80,7 +80,7 @@ async def metrics_row(repetitions: int) -> Row:
         expose(served_samples("plant", run))
         times_ms.append((time.thread_time() - began_s) * 1000)
     await run.stop()
-    return middle_of("metrics: /metrics of 1,000 nodes", "ms", 100, times_ms)
+    return middle_of("metrics: /metrics of 1,000 nodes", "ms", times_ms)
 
 
 async def alert_rows(flows: int) -> list[Row]:
@@ -106,14 +106,19 @@ async def alert_rows(flows: int) -> list[Row]:
         times_ms.append((time.thread_time() - began_s) * 1000)
         on_loop_ms.append((time.thread_time() - evaluated_s) * 1000)
     return [
-        middle_of(f"alerts: one round for {flows} flows", "ms", 250, times_ms[-20:]),
-        middle_of("alerts: of that, on the server's loop", "ms", 4, on_loop_ms[-20:]),
-        single(f"alerts: messages for {flows} flows down", "messages", 2, messages),
+        middle_of(f"alerts: one round for {flows} flows", "ms", times_ms[-20:]),
+        middle_of("alerts: of that, on the server's loop", "ms", on_loop_ms[-20:]),
+        Row(f"alerts: messages for {flows} flows down", "messages", messages),
     ]
 
 
 def rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Measure all of it."""
+    """Tracing, metrics and alerts.
+
+    All times are CPU time. Tracing compares the fastest rounds of chains of ten nodes, so a
+    negative value is noise. The built-in alert rules are evaluated for five simulated minutes in
+    which all flows are down.
+    """
     yield from asyncio.run(tracing_rows(20 if quick else 400))
     yield asyncio.run(metrics_row(max(3, repetitions)))
     yield from asyncio.run(alert_rows(20 if quick else 500))

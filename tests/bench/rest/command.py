@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import aiohttp
-from engine.command import Measure
-from engine.rows import Row, row
+from engine.flows import scale_of
+from figures import Measure, Row, middle_of
 
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.headless import HeadlessConfig, HeadlessServer
@@ -24,8 +24,13 @@ QUESTIONS = ("jobs", "deployments", "me", "runs?from=0&to=1")
 """What a panel asks again and again, in turn."""
 
 
-def rest_rows(repetitions: int, scale: int) -> Iterator[Row]:
-    """Measure answers a second, and the time that one in a hundred is above."""
+def rest_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """The REST API.
+
+    Fifty clients request jobs, deployments, runs and their own identity from a server with 20 jobs.
+    Each sample has 10,000 requests, all of which must succeed.
+    """
+    scale = scale_of(quick=quick)
     with tempfile.TemporaryDirectory(prefix="vgd-bench-") as folder:
         Path(folder, "none.flow.json").write_text('[{"id": "t", "type": "tab"}]', "utf-8")
         server = HeadlessServer(HeadlessConfig(folder))
@@ -37,9 +42,9 @@ def rest_rows(repetitions: int, scale: int) -> Iterator[Row]:
             found = [asyncio.run(_ask(server.place, scale // 100)) for _ in range(repetitions)]
         finally:
             server.close()
-    yield row("rest-50-users", "requests/s", [len(taken) / all_s for taken, all_s in found])
+    yield middle_of("rest-50-users", "requests/s", [len(taken) / all_s for taken, all_s in found])
     cuts = [1e3 * statistics.quantiles(taken, n=100)[98] for taken, _ in found]
-    yield row("rest-50-users-p99", "ms", cuts)
+    yield middle_of("rest-50-users-p99", "ms", cuts)
 
 
 async def _ask(place: ServerPlace, count: int) -> tuple[list[float], float]:

@@ -6,59 +6,78 @@ part only; ``--quick`` never reads the second.
 
 from __future__ import annotations
 
-import json
 import os
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 from contextlib import closing
+from dataclasses import replace
 from functools import cache
 from pathlib import Path
-from typing import Any
 
 import snowballstemmer
-from facts import commit
-from goals import put_table
+from figures import Measure, Row
 
 from retrieval import bm25
 from retrieval.datasets import DEPTH, Dataset, embedded, read_cranfield, read_xquad
 from vgd_kernel.features.documents.model import EmbeddingChoice
 
-PARTS = {
-    "retrieval-tuning": {"English": "en", "German": "de", "Chinese": "zh", "Cranfield": ""},
-    "retrieval-held-out": {"Thai": "th", "Russian": "ru", "Spanish": "es", "Turkish": "tr"},
-}
-MARGIN, CRANFIELD_GOAL = 0.02, 0.389
-MODES = ("words", "vectors", "hybrid")
+TUNING = {"English": "en", "German": "de", "Chinese": "zh", "Cranfield": ""}
+HELD_OUT = {"Thai": "th", "Russian": "ru", "Spanish": "es", "Turkish": "tr"}
+MODES = {"words": "keyword", "vectors": "semantic", "hybrid": "hybrid"}
+
+MARGIN = 0.02
+"""A full run fails if hybrid search scores more than this below BM25 on XQuAD."""
+
+LEAST_ON_CRANFIELD = 0.389
+"""It also fails below this score, which an earlier release had."""
 
 
-def measure_retrieval(
-    parts: Collection[str], *, quick: bool, output: Path, readme: Path | None
-) -> int:
-    """Print the table, write the file and the README's; return the number of missed goals."""
-    rows = json.loads(output.read_text("utf-8")) if output.is_file() else {}
-    missed = 0
-    for part in (each for each in list(PARTS)[: 1 if quick else None] if each in parts):
-        for name, language, dataset in _datasets(part):
-            row = _scores(dataset, language, 20 if quick else None)
-            peer = max(row["bm25"], row.get("stemmed", 0))
-            goal = CRANFIELD_GOAL if name == "Cranfield" else round(peer - MARGIN, 3)
-            rows[name] = row | {"goal": goal, "commit": commit()}
-            missed += row["hybrid"] < goal and not quick
-    output.parent.mkdir(parents=True, exist_ok=True)
-    output.write_text(json.dumps(rows, indent=2) + "\n", encoding="utf-8")
-    print(f"\n{table(rows)}\n\nwritten to {output}")
-    if readme is not None:
-        put_table(readme, "retrieval", table(rows))
-    return missed
+def tuning_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Retrieval quality on the tuning data.
+
+    `XQUAD_FOLDER` names a checkout of [XQuAD](https://github.com/google-deepmind/xquad) (Artetxe,
+    Ruder and Yogatama, 2020; CC BY-SA 4.0), and `CRANFIELD_FOLDER` one of
+    [Cranfield](https://github.com/oussbenk/cranfield-trec-dataset) (Cleverdon, 1967). Each
+    paragraph or abstract is one passage, embedded with the default model, which knows only English.
+    The score is the mean over all questions.
+
+    BM25 is a separate implementation of Lucene's formula, and counts with the better of its scores
+    with and without a Snowball stemmer. Hybrid is VGD's default mode, and its ranking was tuned on
+    this data.
+    """
+    return _rows(TUNING, quick=quick)
 
 
-def _datasets(part: str) -> Iterator[tuple[str, str, Dataset]]:
-    for name, code in PARTS[part].items():
+def held_out_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Retrieval quality in other languages.
+
+    The method is that of `retrieval-tuning`, on four languages of XQuAD that were not used for
+    tuning. They are translations of the same paragraphs.
+    """
+    if not quick:
+        yield from _rows(HELD_OUT, quick=False)
+
+
+def _rows(languages: dict[str, str], *, quick: bool) -> Iterator[Row]:
+    most = 20 if quick else None
+    for name, language, dataset in _datasets(languages):
+        scores = _scores(dataset, language, most)
+        questions = len(dataset.questions[:most])
+        peer = max(scores["bm25"], scores.get("stemmed", 0))
+        least = LEAST_ON_CRANFIELD if name == "Cranfield" else round(peer - MARGIN, 3)
+        for mode, label in MODES.items():
+            row = Row(f"{name}, {label}", "nDCG@10", scores[mode], questions, "BM25", peer)
+            if mode == "hybrid" and row.value < least and not quick:
+                row = replace(row, failure=f"{row.value} is below the minimum of {least}")
+            yield row
+
+
+def _datasets(languages: dict[str, str]) -> Iterator[tuple[str, str, Dataset]]:
+    for name, code in languages.items():
         variable = "XQUAD_FOLDER" if code else "CRANFIELD_FOLDER"
         folder = os.environ.get(variable)
         print(f"{name}: {folder or f'not measured; set {variable}'}", flush=True)
         if folder and code:
-            note = " (held out)" if part.endswith("held-out") else ""
-            yield f"XQuAD {name}{note}", name.lower(), read_xquad(Path(folder), code)
+            yield f"XQuAD {name}", name.lower(), read_xquad(Path(folder), code)
         elif folder:
             yield name, "english", read_cranfield(Path(folder))
 
@@ -91,14 +110,4 @@ def _scores(dataset: Dataset, language: str, most: int | None) -> dict[str, floa
     return {name: round(score, 3) for name, score in scores.items()}
 
 
-def table(rows: dict[str, Any]) -> str:
-    """Return the table for the README."""
-    lines = [
-        "| nDCG@10 | BM25 | BM25, stemmed | keyword | semantic | hybrid | goal | commit |",
-        "| --- " * 8 + "|",
-    ]
-    for name, row in rows.items():
-        cells = [f"{row[key]:.3f}" if key in row else "" for key in ("bm25", "stemmed", *MODES)]
-        goal = f"≥ {row['goal']:.3f}, {'reached' if row['hybrid'] >= row['goal'] else '**missed**'}"
-        lines.append(f"| {' | '.join([name, *cells, goal, row['commit']])} |")
-    return "\n".join(lines)
+PARTS: dict[str, Measure] = {"retrieval-tuning": tuning_rows, "retrieval-held-out": held_out_rows}

@@ -7,7 +7,7 @@ import time
 from collections.abc import Iterable
 
 import psutil
-from goals import NO_GOAL, Measure, Row, middle_of, single
+from figures import Measure, Row, fault_count, middle_of
 
 from sandbox.suite import all_programs, summary, try_all
 from vgd_kernel.engine import Run, RunOptions, start
@@ -56,18 +56,18 @@ async def _lap_us(run: Run, messages: int, in_flight: int) -> float:
 
 async def _crossings(repetitions: int, messages: int) -> list[Row]:
     rows = []
-    for name, confined, run_in, share, goals in (
-        ("confined", True, "loop", 1, (20, 50)),
-        ("trusted", False, "loop", 1, (NO_GOAL, NO_GOAL)),
-        ("trusted, in a process", False, "process", 20, (NO_GOAL, NO_GOAL)),
+    for name, confined, run_in, share in (
+        ("confined", True, "loop", 1),
+        ("trusted", False, "loop", 1),
+        ("trusted, in a process", False, "process", 20),
     ):
         run = await _flow(confined=confined, run_in=run_in)
         await _lap_us(run, IN_FLIGHT, IN_FLIGHT)
         many = [await _lap_us(run, messages // share, IN_FLIGHT) for _ in range(repetitions)]
         one = [await _lap_us(run, messages // share // 10, 1) for _ in range(repetitions)]
         await run.stop()
-        rows.append(middle_of(f"{name}: a message, {IN_FLIGHT} in flight", "us", goals[0], many))
-        rows.append(middle_of(f"{name}: one at a time", "us", goals[1], one))
+        rows.append(middle_of(f"{name}: a message, {IN_FLIGHT} in flight", "us", many))
+        rows.append(middle_of(f"{name}: one at a time", "us", one))
     return rows
 
 
@@ -78,11 +78,11 @@ async def _workers() -> list[Row]:
         began_s = time.perf_counter()
         await place.call(len)
         starts.append((time.perf_counter() - began_s) * 1e3)
-    rows = [middle_of("a new worker, to its first answer", "ms", 10, starts[1:])]
+    rows = [middle_of("a new worker, to its first answer", "ms", starts[1:])]
     sizes = [place.fork.process.memory_full_info().uss / 1e6 for place in places]
     for place in places:
         await place.close()
-    return [*rows, middle_of("private memory, each worker", "MB", 2, sizes)]
+    return [*rows, middle_of("private memory, each worker", "MB", sizes)]
 
 
 async def _nodes() -> Row:
@@ -97,31 +97,35 @@ async def _nodes() -> Row:
     workers = [each for each in psutil.Process().children(recursive=True) if not each.children()]
     sizes = [each.memory_full_info().uss / 1e6 for each in workers]
     await run.stop()
-    return middle_of("private memory, a node's worker after 100 messages", "MB", 2, sizes)
+    return middle_of("private memory, a node's worker after 100 messages", "MB", sizes)
 
 
 def cost_rows(repetitions: int, /, *, quick: bool) -> Iterable[Row]:
-    """Return the rows of a trivial Python node, and of new workers."""
+    """The cost of the sandbox.
+
+    A Python node adds one to the payload, and the figure is the elapsed time per message through
+    the whole engine. Private memory is the unique set size, to which a node's own imports and data
+    add.
+
+    Profile: A worker's private memory is mostly pages that CPython copies because it counts
+    references in them. The fork server runs a worker's start-up code in advance to keep them few.
+    """
     crossings = asyncio.run(_crossings(repetitions, 6000 if quick else 50_000))
     return [*crossings, *asyncio.run(_workers()), asyncio.run(_nodes())]
 
 
 def suite_rows(repetitions: int, /, *, quick: bool) -> Iterable[Row]:
-    """Return how many programs were not stopped and named, with bubblewrap and without."""
+    """Programs that the sandbox must stop.
+
+    Python, JavaScript and SQL programs try to exceed their permissions, with and without
+    bubblewrap. One that is not stopped and reported fails the run.
+    """
     for name, bubblewrap in (("inside bubblewrap", True), ("Landlock and seccomp alone", False)):
         verdicts = asyncio.run(try_all(all_programs(), bubblewrap=bubblewrap))
         print(summary(verdicts))
         faults = sum(bool(verdict.fault) for verdict in verdicts)
-        yield single(f"of {len(verdicts)} programs not stopped: {name}", "", 1, faults)
+        yield fault_count(f"of {len(verdicts)} programs not stopped: {name}", "", faults)
 
 
 PARTS: dict[str, Measure] = {"sandbox-cost": cost_rows, "sandbox-suite": suite_rows}
 """Part to what measures it."""
-
-ABOUT = (
-    "Medians on {machine[cpu]}, {machine[cores]} cores, through the whole engine; 20 us are 50,000 "
-    "messages a second. Peers, as bare calls without an engine, measured once on this kind of "
-    "machine (start, memory, one call): RestrictedPython 9 0.3 ms, none, 0.5 us, with no limit on "
-    "time or memory; a plain subprocess 80 ms, 16 MB, 9 us, unconfined; pydantic-monty 1.4 11 ms, "
-    "20 MB, 54 us, without pandas; Pyodide in Node.js 2.4 s, 164 MB, 12 us, with an open network."
-)

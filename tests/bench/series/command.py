@@ -14,7 +14,7 @@ from typing import Any
 
 import numpy as np
 import pandas as pd
-from goals import NO_GOAL, Measure, Row, middle_of, single
+from figures import Measure, Row, middle_of
 
 from series.nab import HALVES, Labeled, read_half, score
 from vgd_kernel.features.tables.nodes.anomaly import Anomaly
@@ -47,11 +47,9 @@ def _anomaly_rows(half: str, all_series: list[Labeled]) -> Iterator[Row]:
     }
     for name, detect in detectors.items():
         result, title = score((each, detect(each)) for each in all_series), f"{half}, {name}"
-        yield single(f"{title}: NAB score", "points", NO_GOAL, result.points)
-        yield single(f"{title}: false", "alarms", NO_GOAL, result.false_alarms)
-        yield single(f"{title}: missed", f"of {result.windows}", NO_GOAL, result.missed)
-        if name == "default" and half == "held-out":
-            yield single(f"{title}: distance to 100", "points", 55, 100 - result.points)
+        yield Row(f"{title}: NAB score", "points", result.points)
+        yield Row(f"{title}: false", "alarms", result.false_alarms)
+        yield Row(f"{title}: undetected", f"of {result.windows}", result.missed)
 
 
 def _forecast_errors(series: Labeled) -> pd.Series:
@@ -79,10 +77,10 @@ def _forecast_rows(half: str, all_series: list[Labeled]) -> Iterator[Row]:
     errors["the better naive one"] = errors[["last value", "same time yesterday"]].min(axis=1)
     title, default = f"{half}, forecast", errors.pop("default")
     for name, other in errors.items():
-        yield middle_of(f"{title}: error / {name}", "times", 1, [geometric_mean(default / other)])
+        yield middle_of(f"{title}: error / {name}", "times", [geometric_mean(default / other)])
     ratios = default / errors["the better naive one"]
-    yield single(f"{title}: series lost to it", f"of {len(ratios)}", NO_GOAL, sum(ratios > 1))
-    yield middle_of(f"{title}: worst series", "times", NO_GOAL, [float(ratios.max())])
+    yield Row(f"{title}: series lost to it", f"of {len(ratios)}", sum(ratios > 1))
+    yield middle_of(f"{title}: worst series", "times", [float(ratios.max())])
 
 
 def _later_rows(folder: Path) -> Iterator[Row]:
@@ -93,7 +91,19 @@ def _later_rows(folder: Path) -> Iterator[Row]:
 
 
 def series_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Yield the rows of both halves."""
+    """The Numenta Anomaly Benchmark.
+
+    `NAB_FOLDER` names a checkout of NAB. In the order of their paths, its 58 series alternate
+    between a tuning half, on which the defaults were chosen, and a held-out half. The score is
+    NAB's standard profile at the default threshold. The held-out half was used to compare three
+    detectors, so it is not an independent test.
+
+    Forecasts look 12 rows ahead on the first 3,000 rows of each real series, with no season
+    configured. Only rows that every method can forecast count. Ratios are geometric means, lower is
+    better, and *the better naive one* is chosen in hindsight. The margin of the backtest was chosen
+    on both halves, and *later rows* are its independent test: rows 3,001 to 6,000 of the series
+    that have at least 4,000.
+    """
     if not (folder := os.environ.get("NAB_FOLDER")):
         print("Skipped: set NAB_FOLDER to a checkout of the Numenta Anomaly Benchmark.")
         return
@@ -106,5 +116,3 @@ def series_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 
 
 PARTS: dict[str, Measure] = {"series": series_rows}
-
-ABOUT = "Forecast ratios are geometric means over the series; lower is better."

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import os
 import re
-import statistics
 import subprocess
 import sys
 import tempfile
@@ -15,7 +14,7 @@ from pathlib import Path
 from unittest import mock
 
 import numpy as np
-from goals import Measure, Row, single
+from figures import Measure, Row, beside, fault_count
 from ports import free_port
 from processes import VGD, Processes, listens
 from waiting import wait_until
@@ -24,8 +23,6 @@ from serving.graphs import network
 
 MODELS = {"5 million weights": (512, 2048, 2048, 10), "1,000 weights": (20, 32, 10)}
 CONNECTIONS = 32
-GAIN = 1.7
-"""What batches are to gain over plain FastAPI for the larger model."""
 
 
 def _wrk(port: int, script: Path, connections: int, seconds: int) -> list[str]:
@@ -70,12 +67,8 @@ def _compare(folder: Path, title: str, repetitions: int, seconds: int) -> Iterat
                 [_rate(_wrk(port, script, connections, seconds)) for port in (ours, theirs)]
                 for _ in range(repetitions)
             ]
-            own, plain = (statistics.median(rates) for rates in zip(*turns, strict=True))
-            print(f"  {title}, {connections} at once: {own:,.0f}/s, plain FastAPI {plain:,.0f}/s")
-            gain = GAIN if connections > 1 and sizes[0] > 100 else 1
-            row = f"{title}, {connections} at once; goal: plain FastAPI's time"
-            row += f" / {gain}" if gain != 1 else ""
-            yield single(row, "µs a request", round(1e6 / plain / gain), 1e6 / own)
+            own, plain = zip(*turns, strict=True)
+            yield beside(f"{title}, {connections} at once", "requests/s", own, "FastAPI", plain)
         yield _switching(name, file, _wrk(ours, script, CONNECTIONS, 8), title)
     finally:
         processes.end()
@@ -86,11 +79,18 @@ def _switching(name: str, file: Path, command: list[str], title: str) -> Row:
         _vgd("add", str(file), "--name", name, "--metric", "round=2")
         _vgd("use", name, "1=50", "2=50")
         report = load.communicate()[0]
-    return single(f"{title}: failed while versions are switched", "requests", 1, _failures(report))
+    return fault_count(
+        f"{title}: failed while versions are switched", "requests", _failures(report)
+    )
 
 
 def serving_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Return the time that a request takes of each server; the peer's is the goal."""
+    """Serving a model.
+
+    `vgd model serve` and a plain FastAPI application serve the same ONNX file. `wrk` calls them in
+    turns for two seconds, with one row in each request. A failed request fails the run, also while
+    versions are switched.
+    """
     with (
         tempfile.TemporaryDirectory() as folder,
         mock.patch.dict(os.environ, VGD_STATE_DIR=str(Path(folder, "state"))),
@@ -101,5 +101,3 @@ def serving_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 
 PARTS: dict[str, Measure] = {"serving": serving_rows}
 """Part to what measures it."""
-
-ABOUT = "Medians on {machine[cpu]}, {machine[cores]} cores, which server and wrk share."

@@ -11,9 +11,10 @@ from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-from goals import NO_GOAL, Row, middle_of
+from figures import Row, beside
 
-DLT = "dlt[postgres]==1.31.0"
+DLT_VERSION = "1.31.0"
+DLT = f"dlt[postgres]=={DLT_VERSION}"
 
 WITH_FLOW = """
 import sys
@@ -64,7 +65,14 @@ def _cpu_s(command: list[str | Path], folder: str) -> float:
 
 
 def api_rows(repetitions: int, /, *, quick: bool) -> Iterable[Row]:
-    """Return the CPU time of both scripts. The flow's goal is dlt's time."""
+    """Loading an API into PostgreSQL.
+
+    A script loads 100 pages of 1,000 nested records from a local API into a new table, which must
+    then have the right count and total. The flow is *read api* with `since` and an upsert. The dlt
+    pipeline has its REST client, an incremental cursor, `merge` and default settings. The figure is
+    the CPU time of the whole script with its imports, without the API and the database server. The
+    scripts take turns, after a small load that does not count.
+    """
     import psycopg
     from orders_api import order, orders_api
     from postgres_server import postgres
@@ -84,6 +92,5 @@ def api_rows(repetitions: int, /, *, quick: bool) -> Iterable[Row]:
                 with psycopg.connect(url) as database:
                     query = f"SELECT count(*), sum(amount) FROM {table}"
                     assert database.execute(query).fetchone() == expected
-    title = f"API to PostgreSQL: CPU for {count:,} records"
-    peer = middle_of(f"{title}, dlt", "s", NO_GOAL, seconds["dlt"][1:])
-    return [peer, middle_of(f"{title}, flow", "s", peer.value, seconds["flow"][1:])]
+    title = f"CPU time for {count:,} records"
+    return [beside(title, "s", seconds["flow"][1:], f"dlt {DLT_VERSION}", seconds["dlt"][1:])]

@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from goals import NO_GOAL, Measure, Row, middle_of
+from figures import Measure, Row, beside
 
 from sql.api_load import api_rows
 from vgd_kernel.engine import RunOptions, start
@@ -30,6 +30,7 @@ LOOKUP = "SELECT * FROM readings WHERE id = ?"
 EVERYTHING = "SELECT * FROM readings"
 INSERT = "INSERT INTO log VALUES (?)"
 BATCH = 1000
+LIBRARIES = {"SQLite": "apsw", "DuckDB": "duckdb", "PostgreSQL": "psycopg"}
 
 
 async def _through_node(
@@ -71,13 +72,8 @@ async def _timed(lap: Callable[[], Awaitable[None] | Any], laps: int) -> list[fl
     return seconds[1:]  # the first opens the database
 
 
-def _pair(name: str, unit: str, scale: float, bare: list[float], node: list[float]) -> list[Row]:
-    """Return the library's row, and the node's, which may take 1.5 times that and a little more."""
-    library = middle_of(f"{name}, library", unit, NO_GOAL, [each * scale for each in bare])
-    allowance = {"us": 300, "us a row": 100, "ms": 5}[unit]
-    is_one_write = name.endswith("insert one row")
-    goal = round(3 * library.value if is_one_write else 1.5 * library.value + allowance)
-    return [library, middle_of(f"{name}, node", unit, goal, [each * scale for each in node])]
+def _scaled(seconds: list[float], scale: float) -> list[float]:
+    return [each * scale for each in seconds]
 
 
 async def _engine_rows(name: str, config: dict[str, Any], bare: Any, laps: int) -> list[Row]:
@@ -120,7 +116,8 @@ async def _engine_rows(name: str, config: dict[str, Any], bare: Any, laps: int) 
     for case, unit, scale, library, node, payloads, count in cases:
         seconds = await _timed(library, count)
         through = await _through_node(config | node, payloads, count)
-        rows += _pair(f"{name}: {case}", unit, scale, seconds, through)
+        ours, theirs = _scaled(through, scale), _scaled(seconds, scale)
+        rows.append(beside(f"{name}: {case}", unit, ours, LIBRARIES[name], theirs))
     return rows
 
 
@@ -162,22 +159,30 @@ async def _measure_tables(folder: Path, url: str, count: int, laps: int) -> list
             seconds[name, way] = await _through_node(config | fields, [frame], laps)
         if name == "DuckDB":
             with duckdb.connect(config["file"]) as bare:
-                seconds[name, "library"] = await _timed(partial(bare.append, "sales", frame), laps)
+                seconds[name, "duckdb"] = await _timed(partial(bare.append, "sales", frame), laps)
             continue
         engine = sqlalchemy.create_engine(
             f"sqlite:///{config['file']}" if "file" in config else url
         )
         to_sql = partial(frame.to_sql, "sales", engine, if_exists="append", index=False)
-        seconds[name, "pandas to_sql"] = await _timed(to_sql, laps)
+        seconds[name, "pandas"] = await _timed(to_sql, laps)
         engine.dispose()
-    return [
-        middle_of(f"{name}: write {count:,} rows, {way}", "ms", NO_GOAL, [1e3 * s for s in each])
-        for (name, way), each in seconds.items()
-    ]
+    rows = []
+    for name in engines:
+        peer = "duckdb" if name == "DuckDB" else "pandas"
+        for way in ways:
+            ours, theirs = _scaled(seconds[name, way], 1e3), _scaled(seconds[name, peer], 1e3)
+            rows.append(beside(f"{name}: {way}", "ms", ours, peer, theirs))
+    return rows
 
 
 def table_rows(repetitions: int, /, *, quick: bool) -> Iterable[Row]:
-    """Return the times to write a DataFrame."""
+    """Writing a table to a database.
+
+    An *sql* node appends a DataFrame of 100,000 rows and three columns, with *Write to table* or
+    with an INSERT statement. The peers are pandas' `to_sql` with its default insert method and
+    DuckDB's `append`. The figure is elapsed time, and the first run does not count.
+    """
     from postgres_server import postgres
 
     with tempfile.TemporaryDirectory() as folder, postgres() as url:
@@ -186,7 +191,16 @@ def table_rows(repetitions: int, /, *, quick: bool) -> Iterable[Row]:
 
 
 def sql_rows(repetitions: int, /, *, quick: bool) -> Iterable[Row]:
-    """Return the rows of all three engines."""
+    """SQL statements.
+
+    The same statements run through an *sql* node and through the database's library alone. The
+    figure is elapsed time, and the first run does not count. The library inserts 1,000 rows with
+    `executemany`, whereas the node receives 1,000 messages and writes them in one transaction.
+
+    Profile: For a single row, the node mainly pays for the hand-over to a thread, a transaction and
+    its checks. Running on the event loop would be faster, but a slow database would then block the
+    flow.
+    """
     from postgres_server import postgres
 
     with tempfile.TemporaryDirectory() as folder, postgres() as url:
@@ -195,5 +209,3 @@ def sql_rows(repetitions: int, /, *, quick: bool) -> Iterable[Row]:
 
 PARTS: dict[str, Measure] = {"sql": sql_rows, "sql-tables": table_rows, "api-load": api_rows}
 """Part to what measures it."""
-
-ABOUT = "Medians on {machine[cpu]}, {machine[cores]} cores."

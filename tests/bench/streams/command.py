@@ -1,10 +1,4 @@
-"""The part ``streams``: the nodes beside river and statsmodels, which it fetches and does not keep.
-
-The series are the generated traces of `operations`, a value every quarter of an hour, and the
-hourly flow of a water main that comes with river. Only the last two thirds of a series count.
-Spikes are put in at known places; the series' own bursts and disturbances count as other alarms.
-An error is the mean absolute one, as a share of that of "it stays as it is".
-"""
+"""The nodes beside river and statsmodels, which are installed into a temporary environment."""
 
 from __future__ import annotations
 
@@ -20,7 +14,7 @@ from pathlib import Path
 from statistics import fmean, median
 from typing import Any
 
-from goals import NO_GOAL, Measure, Row
+from figures import Measure, Row
 from operations import traces
 from operations.detection import RIVER, water_flow
 
@@ -104,13 +98,22 @@ def _scores(case: Case, results: list[Any], *, forecasts: bool) -> Iterator[tupl
         yield f"{case.name}, forecast error", "of naive", error / naive
         return
     spikes = [n for n in counted if n % SPIKE_EVERY == 0]
-    yield f"{case.name}, spikes missed", "%", 100 * fmean(not results[n] for n in spikes)
+    yield f"{case.name}, undetected spikes", "%", 100 * fmean(not results[n] for n in spikes)
     others = (results[n] for n in counted if n % SPIKE_EVERY)
     yield f"{case.name}, other alarms", "%", 100 * fmean(others)
 
 
 def stream_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Yield each figure of each contender."""
+    """Anomalies and forecasts beside river and statsmodels.
+
+    The series are generated traces of load and memory, and the hourly flow of a water main that
+    comes with river. Only their last two thirds count. Figures are means, and lower is better. A
+    forecast's mean absolute error is relative to that of repeating the last value.
+
+    Every 37th value is made a spike, and a series' own bursts count as other alarms. *VGD* counts
+    the values that *anomaly* marks with a `reason`. *VGD, output 2* counts its alarms, which can
+    leave out a recurring spike.
+    """
     runs = [(case, kind) for case in _cases(1 if quick else 10) for kind in (False, True)]
     tasks = [case.task(forecasts=forecasts) for case, forecasts in runs]
     figures: dict[tuple[str, str], dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
@@ -123,9 +126,7 @@ def stream_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
     for (name, unit), contenders in figures.items():
         means = {who: round(fmean(values), 2) for who, values in contenders.items()}
         for who, mean in means.items():
-            yield Row(f"{name}: {who}", unit, mean, NO_GOAL, mean, len(contenders[who]))
+            yield Row(f"{name}: {who}", unit, mean, len(contenders[who]))
 
 
 PARTS: dict[str, Measure] = {"streams": stream_rows}
-
-ABOUT = "Means, and lower is better. On {machine[cpu]}, {machine[cores]} cores."

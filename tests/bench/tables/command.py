@@ -16,7 +16,7 @@ from typing import Any, cast
 from unittest.mock import patch
 
 from cost.scripts import SCRIPTS
-from goals import NO_GOAL, Measure, Row, middle_of
+from figures import Measure, Row, beside
 
 from tables import tpch
 from tables.measuring import cpu_s
@@ -24,17 +24,24 @@ from tables.measuring import cpu_s
 FORMULA = "l_extendedprice * (1 - l_discount) * (1 + l_tax)"
 
 
-def compared(name: str, goal: float, laps: int, **ways: Callable[[], Any]) -> Iterator[Row]:
-    """Yield the best CPU times of two ways to the same number, and their ratio."""
-    costs, answers = dict.fromkeys(ways, math.inf), []
-    for way in [*ways] * (laps + 1):
-        before_s = cpu_s()
-        answers.append(float(ways[way]()))
-        costs[way] = min(costs[way], cpu_s() - before_s)
-    assert all(math.isclose(each, answers[0]) for each in answers), (name, answers)
-    yield from (middle_of(f"{name}: {way}", "s", NO_GOAL, [cost]) for way, cost in costs.items())
-    ours, theirs = costs.values()
-    yield middle_of(f"{name}: {' to '.join(ways)}", "times", goal, [ours / theirs])
+def best_cpu_s(laps: int, *ways: Callable[[], Any]) -> list[float]:
+    """Return the best CPU time of each way to the same number, after a lap that warms up."""
+    costs: list[list[float]] = [[] for _ in ways]
+    answers = []
+    for _ in range(laps + 1):
+        for way, times_s in zip(ways, costs, strict=True):
+            before_s = cpu_s()
+            answers.append(float(way()))
+            times_s.append(cpu_s() - before_s)
+    assert all(math.isclose(each, answers[0]) for each in answers), answers
+    return [min(times_s[1:]) for times_s in costs]
+
+
+def compared(
+    name: str, laps: int, ours: Callable[[], Any], peer: str, theirs: Callable[[], Any]
+) -> Row:
+    our_s, their_s = best_cpu_s(laps, ours, theirs)
+    return Row(name, "s", our_s, laps, peer, their_s)
 
 
 def total(path: Path, formula: str = FORMULA, *, is_streamed: bool = True) -> Any:
@@ -71,10 +78,11 @@ def arithmetic_rows(folder: Path, laps: int) -> Iterator[Row]:
         query = pl.scan_parquet(folder / "DOUBLE/prices.parquet")
         return query.select((price * (1 - discount) * (1 + tax)).sum()).collect().item()
 
-    yield from compared("a formula in a query", 2, laps, **flows)
     steps = {name: partial(in_memory, table.to_arrow()) for name, table in tables.items()}
-    yield from compared("a formula in memory", 2, laps, **steps)
-    yield from compared("a formula on floats", 3, laps, flow=flows["DOUBLE"], polars=plain)
+    yield compared("DOUBLE, from a file", laps, flows["DOUBLE"], "polars", plain)
+    for place, ways in (("from a file", flows), ("in memory", steps)):
+        for name, cost_s in zip(ways, best_cpu_s(laps, *ways.values()), strict=True):
+            yield Row(f"{name}, {place}", "s", cost_s, laps)
 
 
 def write_csv_files(folder: Path, scale: float) -> dict[str, Path]:
@@ -83,7 +91,9 @@ def write_csv_files(folder: Path, scale: float) -> dict[str, Path]:
     import polars as pl
 
     tpch.generate(folder, scale, "csv", "--tables", "lineitem")
-    paths = {name: folder / f"{name}.csv" for name in ("polars", "DuckDB", "Spark's defaults")}
+    paths = {
+        name: folder / f"{name}.csv" for name in ("polars", "DuckDB", "polars in Spark's notation")
+    }
     key = pl.col("l_orderkey")
     moment = pl.col("l_shipdate").str.to_datetime("%F") + pl.duration(milliseconds=key * 125)
     items = pl.read_csv(folder / "lineitem.csv").with_columns(
@@ -99,7 +109,7 @@ def write_csv_files(folder: Path, scale: float) -> dict[str, Path]:
         pl.col("packed").dt.strftime("%FT%T%.3f"),
         pl.col("sent").dt.strftime("%FT%T%.3fZ"),
         pl.col("weight").cast(pl.String).str.replace("e", "E"),
-    ).write_csv(paths["Spark's defaults"])
+    ).write_csv(paths["polars in Spark's notation"])
     return {"tpchgen-cli": folder / "lineitem.csv", **paths}
 
 
@@ -126,7 +136,7 @@ def csv_rows(folder: Path, scale: float, laps: int) -> Iterator[Row]:
                 partial(by_flow, path, is_streamed=how == "streamed"),
                 partial(by_pandas, path),
             )
-            yield from compared(f"CSV of {name}, {how}", 1.3, laps, flow=flow, pandas=peer)
+            yield compared(f"written by {name}, {how}", laps, flow, "pandas", peer)
 
 
 def script_rows(folder: Path, laps: int) -> Iterator[Row]:
@@ -152,7 +162,7 @@ def script_rows(folder: Path, laps: int) -> Iterator[Row]:
         return pl.read_csv(result)["rev"].sum()
 
     scripts = {name: partial(revenue, name) for name in SCRIPTS}
-    yield from compared("a whole script, 2 million CSV rows", 1, laps, **scripts)
+    yield compared("CPU time", laps, scripts["flow"], "pandas", scripts["pandas"])
 
 
 def small_rows(folder: Path, laps: int) -> Iterator[Row]:
@@ -187,30 +197,87 @@ def small_rows(folder: Path, laps: int) -> Iterator[Row]:
             assert run.wait(60)
             laps_ms[lap % 2].append((time.process_time() - before_s) * 1e3)
         assert planned.values()[-1].equals(plain.values()[-1])
-    yield middle_of("1,000 rows, CPU: flow", "ms", NO_GOAL, laps_ms[0])
-    ratios = [ours / theirs for ours, theirs in zip(*laps_ms, strict=True)]
-    yield middle_of("1,000 rows, CPU: with to without the planner", "times", 1.05, ratios)
+    yield beside("CPU time", "ms", laps_ms[0], "Without the planner", laps_ms[1])
 
 
 def tpch_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Yield the rows for scale 1, or quickly for 0.1."""
+    """TPC-H.
+
+    The 22 queries run at scale 1 on the Parquet files of `tpchgen-cli`, with their DECIMAL columns,
+    as table nodes, in DuckDB and in hand-written polars. Every answer must match DuckDB's. Each
+    query counts with the lowest CPU time of its samples, including child processes. VGD's time
+    includes building and starting the flow, but a first run that does not count absorbs the
+    imports.
+
+    Profile: The queries themselves take about 45% of VGD's time, planning on sample rows 15%, and
+    small tables that are processed in pandas 10%. Each step also checks its input and keeps the
+    order of the rows.
+    """
     with tempfile.TemporaryDirectory(prefix="vgd-bench-") as name:
         tpch.generate(folder := Path(name), 0.1 if quick else 1)
         yield from tpch.speed_rows(folder, repetitions)
 
 
-def table_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Yield the rows of the other goals."""
+def reading_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Reading CSV files.
+
+    A flow and pandas each read 600,000 order items of TPC-H and sum one column, and the sums must
+    agree. The flow detects the layout and the types itself, and either streams the file or loads it
+    whole. pandas always loads it, and is told which columns hold dates. The figure is the lowest
+    CPU time of the samples, after a run that absorbs the imports.
+
+    Profile: A streamed file is checked before the query starts. Matching every row against the
+    layout takes about 40% of the time, guessing the layout 15%, and checking text cells 10%. When a
+    file is loaded, Arrow's parser takes half of the reader's time, converting numbers and checking
+    for leading zeros a quarter, and trimming text a tenth.
+    """
+    with tempfile.TemporaryDirectory(prefix="vgd-bench-") as name:
+        yield from csv_rows(Path(name), 0.1, repetitions)
+
+
+def formula_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """A formula on decimals and floats.
+
+    The formula `price * (1 - discount) * (1 + tax)` is summed over 6 million rows, by a flow that
+    reads a Parquet file, by the nodes alone on a table in memory, and by polars. The sums must
+    agree. The figure is the lowest CPU time of the samples, after a run that does not count.
+
+    Profile: On floats, removing binary rounding noise from the arithmetic takes about 30% of the
+    flow's time, reading 20% and planning 20%.
+    """
     with tempfile.TemporaryDirectory(prefix="vgd-bench-") as name:
         tpch.generate(folder := Path(name), 0.1 if quick else 1, "parquet", "--tables", "lineitem")
-        yield from small_rows(folder, 20 * repetitions)
         yield from arithmetic_rows(folder, repetitions)
-        yield from csv_rows(folder, 0.1, repetitions)
-        yield from script_rows(folder, repetitions)
+
+
+def csv_script_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """A whole script on a large CSV file.
+
+    A script reads 2 million orders, filters them, adds two columns, groups them and writes the
+    result, either as a flow or in plain pandas. The totals must agree. The figure is the lowest CPU
+    time of the samples, including imports and child processes.
+    """
+    with tempfile.TemporaryDirectory(prefix="vgd-bench-") as name:
+        yield from script_rows(Path(name), repetitions)
+
+
+def planner_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """The query planner on a small table.
+
+    A running flow reads, filters and groups 1,000 rows of a Parquet file, in turns with the same
+    flow without the planner. The results must be equal.
+    """
+    with tempfile.TemporaryDirectory(prefix="vgd-bench-") as name:
+        yield from small_rows(Path(name), 20 * repetitions)
 
 
 def large_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Yield the rows for scale 10 with 2 GB, in one process and on two workers."""
+    """TPC-H with limited memory.
+
+    The 22 queries run at scale 10 with a limit of 2,000 MB, first without workers and then on two
+    Dask workers that each have that limit. Every answer must match DuckDB's. The peak is sampled
+    four times a second and excludes mapped files. The data needs 4 GB of disk space.
+    """
     with tempfile.TemporaryDirectory(prefix="vgd-bench-") as name:
         tpch.generate(folder := Path(name), 0.1 if quick else 10)
         for workers in (0, 2):
@@ -222,7 +289,12 @@ def _limited_rows(folder: Path, workers: int) -> list[Row]:
     return list(tpch.limited_rows(folder, 2000, workers))
 
 
-PARTS: dict[str, Measure] = {"tpch": tpch_rows, "tables": table_rows, "scale-10": large_rows}
+PARTS: dict[str, Measure] = {
+    "tpch": tpch_rows,
+    "tables-csv": reading_rows,
+    "tables-formulas": formula_rows,
+    "tables-script": csv_script_rows,
+    "tables-small": planner_rows,
+    "scale-10": large_rows,
+}
 """Part to what measures it."""
-
-ABOUT = "CPU times on {machine[cpu]}, {machine[cores]} cores."

@@ -21,7 +21,8 @@ from multiprocessing import get_context
 from pathlib import Path
 from typing import Any
 
-from goals import NO_GOAL, Row, middle_of, show
+from figures import Row, fault_count, middle_of
+from wording import line
 
 from tables.measuring import cpu_s, peak_memory
 
@@ -101,18 +102,20 @@ def speed_rows(folder: Path, laps: int, queries: Sequence[int] = QUERIES) -> Ite
                 before_s = cpu_s()
                 answers[way] = answer(number, folder)
                 laps_s.append(cpu_s() - before_s)
-            costs[way].append(min(laps_s))
+            costs[way].append(min(laps_s[-laps:]))
             check(answers[way], answers["DuckDB"], f"query {number}, {way}")
         print(
             f"  query {number}:", "; ".join(f"{x} {costs[x][-1]:.2f} s" for x in ways), flush=True
         )
     means = {way: statistics.geometric_mean(each) for way, each in costs.items()}
-    for way, mean in means.items():
-        yield middle_of(f"TPC-H, geometric mean: {way}", "s", NO_GOAL, [mean])
-    for peer, goal in (("DuckDB", 3), ("polars", 1.5)):
-        yield middle_of(f"TPC-H: flow to {peer}", "times", goal, [means["flow"] / means[peer]])
-    worst = max(a / b for a, b in zip(costs["flow"], costs["DuckDB"], strict=True))
-    yield middle_of("TPC-H, worst query: flow to DuckDB", "times", 8, [worst])
+    for peer in ("DuckDB", "polars"):
+        name = f"geometric mean of {len(queries)} queries"
+        yield Row(name, "s", means["flow"], laps, peer, means[peer])
+        ratios = [ours / theirs for ours, theirs in zip(costs["flow"], costs[peer], strict=True)]
+        for rank, ratio in (("best", min(ratios)), ("worst", max(ratios))):
+            index = ratios.index(ratio)
+            name = f"query {queries[index]}, the {rank} for VGD"
+            yield Row(name, "s", costs["flow"][index], laps, peer, costs[peer][index])
 
 
 def limited_rows(
@@ -144,9 +147,9 @@ def limited_rows(
             )
             with ProcessPoolExecutor(1, get_context("spawn")) as other:  # keeps its memory apart
                 check(answer, other.submit(by_duckdb, number, folder).result(), f"query {number}")
-    name = f"TPC-H with {memory_mb} MB" + f" on {workers} workers" * bool(workers)
-    yield middle_of(f"{name}: failed", "answers", 1, [failures])
-    yield middle_of(f"{name}: peak of all processes", "MB", NO_GOAL, [round(max(peaks_mb))])
+    name = f"on {workers} workers" if workers else "without workers"
+    yield fault_count(f"{name}: failed", "queries", failures, len(queries))
+    yield middle_of(f"{name}: peak of all processes", "MB", [round(max(peaks_mb))])
 
 
 def main() -> None:
@@ -164,7 +167,8 @@ def main() -> None:
         rows = limited_rows(options.folder, options.memory_mb, options.workers, options.queries)
     else:
         rows = speed_rows(options.folder, options.laps, options.queries)
-    show("TPC-H", rows)
+    for row in rows:
+        print(line(row))
 
 
 if __name__ == "__main__":

@@ -1,8 +1,6 @@
-"""The parts that are measured of vectors, their file and their table.
+"""The parts that measure vector search.
 
-The other engines are no dependencies of the project: they are installed into an environment of
-their own in the folder for temporary files. Their indexes stay there too, since they take minutes
-to build; delete ``vgd-bench-vectors`` to measure the builds again.
+The peers are not dependencies of the project, so they get an environment of their own.
 """
 
 from __future__ import annotations
@@ -13,97 +11,121 @@ import os
 import subprocess
 import sys
 import tempfile
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
-from facts import commit, machine, origin, stamp
-from goals import put_table
+from figures import Measure, Row
 
-PARTS = ("vectors-store", "vectors-edge", "vectors-peers")
+from vectors import edge, own, trial
+
 ROWS, QUICK_ROWS = 100_000, 11_000
 DIMENSIONS = (384, 768)
-GOAL_MS, GOAL_RECALL, GOAL_MB = 1.0, 0.99, 250
-CACHE = Path(tempfile.gettempdir(), "vgd-bench-vectors")
-PEERS = {"faiss": "faiss-cpu", "usearch": "usearch", "chroma": "chromadb", "lancedb": "lancedb"}
 
 
-def measure_vectors(
-    parts: Collection[str], *, quick: bool, output: Path, readme: Path | None
-) -> None:
-    """Measure some parts, print the table, write the file and the README's."""
-    from vectors import edge, own
-
-    report = json.loads(output.read_text("utf-8")) if output.is_file() else {"searches": {}}
-    rows = QUICK_ROWS if quick else ROWS
-    for dimension in DIMENSIONS[: 1 if quick else None]:
-        engines = report["searches"].setdefault(f"{rows:,} x {dimension}", {})
-        if "vectors-store" in parts:
-            print(f"VGD, {dimension} dimensions", flush=True)
-            engines["VGD"] = own.measure(rows, dimension) | stamp()
-        if "vectors-peers" in parts:
-            engines.update(_peers(rows, dimension))
-    if "vectors-edge" in parts:
-        report["edge_mb"] = asyncio.run(edge.idle_mb(10 if quick else 300))
-        report["edge_stamp"] = stamp()
-    report |= {"machine": machine(), "commit": commit()}
-    output.parent.mkdir(parents=True, exist_ok=True)
-    output.write_text(json.dumps(report, indent=2) + "\n", encoding="utf-8")
-    print(f"\n{table(report)}\n\nwritten to {output}")
-    if readme is not None:
-        put_table(readme, "vectors", table(report))
+def _rows(figures: dict) -> Iterator[Row]:
+    for share, field in trial.FILTERS.items():
+        if share in figures:
+            scope = f"in {share} of the rows" if field else "without a filter"
+            yield Row(f"search {scope}", "ms", figures[share]["p50_ms"], trial.QUESTIONS)
+            yield Row(f"recall {scope}", "recall@10", figures[share]["recall"], trial.QUESTIONS)
+    yield Row("CPU time of the build", "s", figures["build_s"])
+    yield Row("size on disk", "MB", figures["disk_mb"])
 
 
-def _peers(rows: int, dimension: int) -> Iterator[tuple[str, dict]]:
-    """Yield the figures of the engines that install and run here."""
-    python, uv = CACHE / "environment/bin/python", (sys.executable, "-m", "uv", "--quiet")
+def _peer_figures(package: str, count: int, dimension: int) -> dict:
+    environment, uv = Path(sys.prefix, "cache", "vectors"), (sys.executable, "-m", "uv", "--quiet")
+    python = environment / "bin" / "python"
     if not python.exists():
-        subprocess.run([*uv, "venv", "--python", sys.executable, python.parents[1]], check=True)
+        subprocess.run([*uv, "venv", "--python", sys.executable, environment], check=True)
+    subprocess.run([*uv, "pip", "install", "--python", python, package], check=True)
     script = Path(__file__).with_name("peers.py")
-    for name, package in PEERS.items():
-        print(f"{name}, {dimension} dimensions", flush=True)
-        try:
-            subprocess.run([*uv, "pip", "install", "--python", python, package], check=True)
-            printed = subprocess.check_output(
-                [python, script, name, str(rows), str(dimension), CACHE],
-                env={**os.environ, "OMP_NUM_THREADS": "1"},
-            )
-        except subprocess.CalledProcessError:
-            print(f"{name} is left out: it does not install or run here")
-        else:
-            yield name, json.loads(printed.splitlines()[-1]) | stamp()
+    with tempfile.TemporaryDirectory(prefix="vgd-bench-") as folder:
+        printed = subprocess.check_output(
+            [python, script, package, str(count), str(dimension), folder],
+            env={**os.environ, "OMP_NUM_THREADS": "1"},
+        )
+    return json.loads(printed.splitlines()[-1])
 
 
-def table(report: dict) -> str:
-    """Return the figures as Markdown."""
-    cpu, cores = report["machine"]["cpu"], report["machine"]["cores"]
-    lines = [
-        f"On {cpu}, {cores} cores: p50 in ms, with recall@10 in parentheses.",
-        "",
-        "| vectors | engine | search | filter 10 % | filter 1 % | build, CPU s | disk, MB "
-        "| commit |",
-        "| --- | --- | --- | --- | --- | --- | --- | --- |",
-    ]
-    for size, engines in report["searches"].items():
-        for name in sorted(engines):
-            figures = engines[name]
-            searches = [
-                "{p50_ms:g} ({recall:.3f})".format(**figures[share]) if share in figures else "none"
-                for share in ("all", "10 %", "1 %")
-            ]
-            engine = f"{name} {figures.get('version', '')}".strip()
-            cells = size, engine, *searches, figures["build_s"], figures["disk_mb"]
-            lines.append(f"| {' | '.join(map(str, cells))} | {origin([figures], cpu)} |")
-    lines += ["", "| goal | measured | commit |", "| --- | --- | --- |"]
-    for size in (f"{ROWS:,} x {dimension}" for dimension in DIMENSIONS):
-        result = "not measured |"
-        if own := report["searches"].get(size, {}).get("VGD"):
-            time_ms, recall = own["all"]["p50_ms"], own["all"]["recall"]
-            verdict = "reached" if time_ms < GOAL_MS and recall >= GOAL_RECALL else "missed"
-            result = f"{time_ms:g} ms, {verdict} | {origin([own], cpu)}"
-        lines.append(f"| {size} in < {GOAL_MS:g} ms at recall >= {GOAL_RECALL} | {result} |")
-    result = "not measured |"
-    if size_mb := report.get("edge_mb"):
-        verdict = "reached" if size_mb < GOAL_MB else "missed"
-        result = f"{size_mb} MB, {verdict} | {origin([report['edge_stamp']], cpu)}"
-    lines.append(f"| an idle edge worker with an embedding model < {GOAL_MB} MB | {result} |")
-    return "\n".join(lines)
+def _compare(package: str, *, quick: bool) -> Iterator[Row]:
+    count = QUICK_ROWS if quick else ROWS
+    ours = {row.name: row for row in _rows(own.measure(count, DIMENSIONS[0]))}
+    theirs = _peer_figures(package, count, DIMENSIONS[0])
+    for row in _rows(theirs):
+        yield replace(ours[row.name], peer=f"{package} {theirs['version']}", peer_value=row.value)
+
+
+def store_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Vector search.
+
+    The store holds 100,000 vectors in synthetic clusters, and each search returns the ten nearest
+    passages with their text. Its build and size include the exact vectors and the indexes of words
+    and metadata. The index keeps its recall and gives up speed, so real embeddings, which are less
+    clustered, can take several times as long.
+    """
+    for dimension in DIMENSIONS[: 1 if quick else None]:
+        for row in _rows(own.measure(QUICK_ROWS if quick else ROWS, dimension)):
+            yield replace(row, name=f"{dimension} dimensions, {row.name}")
+
+
+def edge_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """A worker with an embedding model.
+
+    A deployed flow embeds, stores and searches 300 passages of about 800 characters with the
+    default model. The worker's memory is read two seconds later.
+    """
+    yield Row("resident memory", "MB", asyncio.run(edge.idle_mb(10 if quick else 300)))
+
+
+def faiss_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Vector search beside faiss.
+
+    Each side finds the ten nearest of 100,000 synthetic vectors with 384 dimensions. faiss uses
+    HNSW on one thread, returns only ids and gets its filters ready-made. VGD returns the passages
+    with their text, and its build and size include the indexes of words and metadata.
+
+    The vectors form clusters, which suit every index better than real embeddings do. VGD's index
+    keeps its recall and gives up speed, so real embeddings can take several times as long.
+    """
+    return _compare("faiss-cpu", quick=quick)
+
+
+def usearch_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Vector search beside usearch.
+
+    Each side finds the ten nearest of 100,000 synthetic vectors with 384 dimensions, which are
+    easier to index than real embeddings. usearch uses HNSW on 8-bit integers and returns only ids,
+    whereas VGD returns the passages with their text.
+    """
+    return _compare("usearch", quick=quick)
+
+
+def chroma_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Vector search beside Chroma.
+
+    Each side returns the ten nearest of 100,000 passages with their text. The vectors have 384
+    dimensions and form synthetic clusters, which are easier to index than real embeddings. Chroma
+    uses HNSW.
+    """
+    return _compare("chromadb", quick=quick)
+
+
+def lancedb_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Vector search beside LanceDB.
+
+    Each side returns the ten nearest of 100,000 passages with their text. The vectors have 384
+    dimensions and form synthetic clusters, which are easier to index than real embeddings. LanceDB
+    uses HNSW and filters before it searches.
+    """
+    return _compare("lancedb", quick=quick)
+
+
+PARTS: dict[str, Measure] = {
+    "vectors-faiss": faiss_rows,
+    "vectors-usearch": usearch_rows,
+    "vectors-chroma": chroma_rows,
+    "vectors-lancedb": lancedb_rows,
+    "vectors-store": store_rows,
+    "vectors-edge": edge_rows,
+}

@@ -1,23 +1,19 @@
 """One other engine, in a process and an environment of its own; prints its figures as JSON.
 
-    python peers.py ENGINE ROWS DIMENSION FOLDER
+    python peers.py PACKAGE ROWS DIMENSION FOLDER
 
-An index that the folder already holds is used again, with the time that its build took then. Each
-engine has its HNSW index with the default settings, and looks at 64 candidates or more.
+Each engine has its HNSW index with the default settings, and looks at 64 candidates or more.
 """
 
 from __future__ import annotations
 
 import json
-import shutil
 import sys
 from importlib.metadata import version
 from pathlib import Path
 
 import numpy as np
 import trial
-
-PACKAGES = {"faiss": "faiss-cpu", "usearch": "usearch", "chroma": "chromadb", "lancedb": "lancedb"}
 
 
 class Faiss:
@@ -128,22 +124,16 @@ class Lancedb:
         return search
 
 
-def main(name: str, rows: str, dimension: str, cache: str) -> None:
-    release = version(PACKAGES[name])
-    folder = Path(cache, f"{name}-{release}-{rows}x{dimension}")
-    record = folder / "build.json"
-    if not record.exists():
-        shutil.rmtree(folder, ignore_errors=True)
-        folder.mkdir(parents=True)
+ENGINES = {"faiss-cpu": Faiss, "usearch": Usearch, "chromadb": Chroma, "lancedb": Lancedb}
+
+
+def main(package: str, rows: str, dimension: str, folder: str) -> None:
     data, questions = trial.vectors(int(rows), int(dimension))
-    engine = {"faiss": Faiss, "usearch": Usearch, "chroma": Chroma, "lancedb": Lancedb}[name](
-        folder
-    )
-    if not record.exists():
-        build_s = trial.timed(lambda: engine.build(data))
-        record.write_text(json.dumps({"build_s": build_s, "disk_mb": trial.size_mb(folder)}))
-    figures = trial.searches(engine.open(), data, questions, filters=engine.has_filters)
-    print(json.dumps({"version": release, **json.loads(record.read_text()), **figures}))
+    engine = ENGINES[package](Path(folder))
+    build_s = trial.timed(lambda: engine.build(data))
+    figures = {"build_s": build_s, "disk_mb": trial.size_mb(Path(folder))}
+    figures |= trial.searches(engine.open(), data, questions, filters=engine.has_filters)
+    print(json.dumps({"version": version(package), **figures}))
 
 
 if __name__ == "__main__":

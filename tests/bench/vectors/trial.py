@@ -51,7 +51,7 @@ def size_mb(folder: Path) -> int:
 
 
 def searches(search: Search, data: np.ndarray, questions: np.ndarray, *, filters: bool) -> dict:
-    """Return p50, p95 and recall@10 for each filter; each question filters by the next value."""
+    """Return p50 and recall@10 for each filter; each question filters by the next value."""
     similarity, figures = questions @ data.T, {}
     for share, field in FILTERS.items():
         if field and not filters:
@@ -71,7 +71,6 @@ def searches(search: Search, data: np.ndarray, questions: np.ndarray, *, filters
             hits += len({*true.tolist()} & {*result})
         figures[share] = {
             "p50_ms": round(statistics.median(times_ms), 2),
-            "p95_ms": round(statistics.quantiles(times_ms, n=20)[-1], 2),
             "recall": round(hits / 10 / len(questions), 4),
         }
     return figures

@@ -12,8 +12,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from engine.command import Measure
-from engine.rows import Row, row
+from engine.flows import scale_of
+from figures import Measure, Row, middle_of
 
 SIZES = (("200-B", 200, 1), ("64-KiB", 65_536, 40))
 """Name, bytes, and by how much fewer messages are sent."""
@@ -74,18 +74,23 @@ def ask(process: subprocess.Popen[str], line: str) -> Any:
     return json.loads(process.stdout.readline())
 
 
-def wire_rows(repetitions: int, scale: int) -> Iterator[Row]:
-    """Measure throughput for small and large messages, and latency."""
+def wire_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """A wire between workers.
+
+    Two local processes are joined by one encrypted wire. Throughput counts acknowledged messages,
+    and latency is measured at 10,000 messages a second.
+    """
+    scale = scale_of(quick=quick)
     with joined() as pair:
         for name, size, fewer in SIZES:
             count = scale // fewer
             pair.send(size, count // 10)
             rates = [count / pair.send(size, count) for _ in range(repetitions)]
-            yield row(f"wire-{name}", "messages/s", rates)
+            yield middle_of(f"wire-{name}", "messages/s", rates)
         taken = [pair.latencies(scale // 25) for _ in range(repetitions)]
         for percent in (50, 99):
             cuts = [statistics.quantiles(each, n=100)[percent - 1] for each in taken]
-            yield row(f"wire-latency-p{percent}", "us", cuts)
+            yield middle_of(f"wire-latency-p{percent}", "us", cuts)
 
 
 PARTS: dict[str, Measure] = {"wires": wire_rows}

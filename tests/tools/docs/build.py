@@ -36,6 +36,7 @@ TEXTS = (
     "CHANGELOG.md",
     "tests/bench/README.md",
     "tests/bench/RESULTS.md",
+    "tests/bench/FAST_PATHS.md",
 )
 """Pages that are written by hand, at the same places as in the project, so that links hold."""
 

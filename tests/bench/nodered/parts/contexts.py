@@ -6,10 +6,11 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
+from figures import Row
+
 from nodered.contest import Contest, rows_of
 from nodered.flow_files import Flow
 from nodered.parts.functions import chain, cpu_per_message, with_modules
-from nodered.rows import Row, row
 from nodered.runtimes import VgdInUserDirectory
 
 SIZES = (20, 3000, 30_000)
@@ -65,18 +66,20 @@ def flow_of(case: str, size: int) -> Flow:
     return chain(kind, codes, MESSAGES)
 
 
-def contexts(contest: Contest) -> Iterator[Row]:
-    """Each case at each size, and how much more the largest size costs than the smallest."""
+def contexts(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Large context values.
+
+    A function changes one entry of an object, an array or a map in the context. In the other cases
+    a second function, a *change* node or a JSONata expression also reads the object, or the
+    function imports a module. The figure is the CPU time of all processes for each of 20,000
+    messages. The runtimes take turns, after one round that warms them up.
+    """
+    contest = Contest(repetitions)
     for case in CASES:
-        rows: list[Row] = []
-        for size in SIZES[:2] if contest.quick else SIZES:
-            name = f"context-{case}-{size}"
-            values = contest.in_turn(name, flow_of(case, size), cpu_per_message, in_python=False)
-            rows += rows_of(name, "us", values)
-        yield from rows
-        if len(rows) == len(SIZES):
-            growth = rows[-1].node_red / rows[0].node_red, rows[-1].vgd / rows[0].vgd
-            yield row(f"context-{case}-growth", "times", *growth)
+        for size in SIZES[:2] if quick else SIZES:
+            name = f"{case}, {size:,} entries"
+            values = contest.in_turn(flow_of(case, size), cpu_per_message, in_python=False)
+            yield from rows_of(name, "us", values)
     yield from in_user_directory(contest)
 
 
@@ -84,9 +87,9 @@ def in_user_directory(contest: Contest) -> Iterator[Row]:
     """Functions with a module where their tabs run in Node-RED's runtime."""
     contest = replace(contest, vgd=VgdInUserDirectory)
     flows = {
-        "userdir-module": chain("lap", with_modules(1), MESSAGES),
-        "userdir-context": flow_of("module-lap", 3000),
+        "user directory, no context value": chain("lap", with_modules(1), MESSAGES),
+        "user directory, 3,000 entries": flow_of("module-lap", 3000),
     }
     for name, flow in flows.items():
-        values = contest.in_turn(name, flow, cpu_per_message, in_python=False)
+        values = contest.in_turn(flow, cpu_per_message, in_python=False)
         yield from rows_of(name, "us", values)

@@ -7,14 +7,18 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import cycle, islice
 from typing import Any
 
+from figures import Row
+
 from nodered.contest import Contest, rows_of
 from nodered.flow_files import Flow, read
 from nodered.function_bodies import ORDINARY, WITH_MODULES
-from nodered.rows import Row, row
+from nodered.parts.chains import rates
 from nodered.runtimes import Runtime
 
 MESSAGES = 5000
 """Of a burst, and laps of one message: more than a second on Node-RED."""
+
+TRAFFIC = {"burst": "in a burst", "lap": "one message at a time"}
 
 
 def chain(kind: str, codes: Sequence[Mapping[str, Any]], messages: int = MESSAGES) -> Flow:
@@ -51,34 +55,49 @@ def with_modules(count: int) -> list[dict[str, Any]]:
     ]
 
 
-def functions(contest: Contest) -> Iterator[Row]:
-    """Each chain in a burst, and with one message in flight."""
-    chains = {"function": [ordinary()], "modules": [with_modules(1), with_modules(10)]}
-    for name, codes in ((name, codes) for name, each in chains.items() for codes in each):
-        hops = len(codes) + 1
+def functions(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Function nodes.
 
-        def measure(runtime: Runtime, hops: int = hops) -> Mapping[str, float]:
-            result = runtime.measure()
-            return {"": result["n"] * hops * 1000 / max(result["ms"], 1)}
-
-        for kind in ("burst", "lap"):
-            title = f"{kind}-{name}-{len(codes)}"
-            for rate in rows_of(
-                title, "hops/s", contest.in_turn(title, chain(kind, codes), measure)
-            ):
-                yield rate
-                if rate.name == "lap-modules-1":  # each lap goes to Node.js and back once
-                    yield row("companion-trip", "us", 2e6 / rate.node_red, 2e6 / rate.vgd)
-    yield from cpu_times(contest)
+    Ten JavaScript functions create objects and dates, loop, match, sort, and use JSON and contexts
+    (`nodered/function_bodies.py`). Either 5,000 messages enter the chain at once, or one message
+    circles through it 5,000 times. A hop is one delivery to a node, including the counter at the
+    end. Node-RED and VGD's Python engine take turns, after one round that warms them up.
+    """
+    contest = Contest(repetitions)
+    codes = ordinary()
+    for kind, name in TRAFFIC.items():
+        values = rates(contest, chain(kind, codes), len(codes) + 1, on_python_engine=True)
+        yield from rows_of(name, "hops/s", values)
 
 
-def cpu_times(contest: Contest) -> Iterator[Row]:
-    """The CPU time of a message, which depends less on the machine's load."""
+def modules(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Functions that import a module.
+
+    Either 5,000 messages enter a chain of such functions at once, or one message circles through it
+    5,000 times. A hop is one delivery to a node, including the counter at the end. The runtimes
+    take turns, after one round that warms them up. VGD runs these tabs in Node-RED's runtime, but
+    compiles each function once, whereas Node-RED runs a script for each message.
+    """
+    contest = Contest(repetitions)
+    for length in (1, 10):
+        for kind, name in TRAFFIC.items():
+            values = rates(contest, chain(kind, with_modules(length)), length + 1)
+            yield from rows_of(f"chain of {length}, {name}", "hops/s", values)
+
+
+def cpu_times(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """CPU time of function nodes.
+
+    The figure is the CPU time of all processes for each message, over 10,000 messages through ten
+    ordinary functions or 20,000 through one that imports a module. The runtimes take turns, after
+    one round that warms them up.
+    """
+    contest = Contest(repetitions)
     flows = {
-        "function-cpu-burst": chain("burst", ordinary(), 2 * MESSAGES),
-        "function-cpu-lap": chain("lap", ordinary(), 2 * MESSAGES),
-        "module-cpu": chain("lap", with_modules(1), 4 * MESSAGES),
+        "ten functions, in a burst": chain("burst", ordinary(), 2 * MESSAGES),
+        "ten functions, one message at a time": chain("lap", ordinary(), 2 * MESSAGES),
+        "one function with a module": chain("lap", with_modules(1), 4 * MESSAGES),
     }
     for name, flow in flows.items():
-        values = contest.in_turn(name, flow, cpu_per_message, in_python=False)
+        values = contest.in_turn(flow, cpu_per_message, in_python=False)
         yield from rows_of(name, "us", values)

@@ -6,31 +6,36 @@ import re
 import subprocess
 from collections.abc import Iterator, Mapping
 
-from nodered.contest import Contest, rows_of
+from figures import Row
+
+from nodered.contest import Contest, require_python_engine, rows_of
 from nodered.flow_files import read
-from nodered.rows import Row
 from nodered.runtimes import HOST, Runtime, RuntimeFailedError
 
-_MICROSECONDS = {"us": 1.0, "ms": 1e3, "s": 1e6}
+_MILLISECONDS = {"us": 1e-3, "ms": 1.0, "s": 1e3}
+SLOWEST = ", 99th percentile of latency"
 
 
-def http(contest: Contest) -> Iterator[Row]:
-    """Requests per second and the 99th percentile, at 1, 10 and 50 connections."""
-    seconds = 1 if contest.quick else 4
+def http(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """An HTTP endpoint.
+
+    The flow is *http in*, a JavaScript function that builds a small JSON object, and *http
+    response*. For each sample, `wrk` sends requests for four seconds over 1, 10 or 50 connections
+    at once. Node-RED and VGD's Python engine take turns, after one round that warms them up. A
+    failed request fails the run.
+    """
+    contest = Contest(repetitions)
+    seconds = 1 if quick else 4
 
     for connections in (1, 10, 50):
 
         def measure(runtime: Runtime, connections: int = connections) -> Mapping[str, float]:
+            require_python_engine(runtime)
             return _wrk(runtime, connections, seconds)
 
-        values = contest.in_turn(f"http-{connections}", read("http"), measure)
-        for suffix, unit in (("", "requests/s"), ("-p99", "us")):
-            chosen = {
-                contestant: {suffix: found[suffix]}
-                for contestant, found in values.items()
-                if suffix in found
-            }
-            yield from rows_of(f"http-{connections}", unit, chosen)
+        values = contest.in_turn(read("http"), measure, in_python=False)
+        yield from rows_of(f"{connections} at once", "requests/s", values)
+        yield from rows_of(f"{connections} at once", "ms", values, SLOWEST)
 
 
 def _wrk(runtime: Runtime, connections: int, seconds: int) -> dict[str, float]:
@@ -41,4 +46,4 @@ def _wrk(runtime: Runtime, connections: int, seconds: int) -> dict[str, float]:
     slow = re.search(r"\s99%\s+([\d.]+)(us|ms|s)", said)
     if rate is None or slow is None or "Non-2xx" in said or "Socket errors" in said:
         raise RuntimeFailedError(f"wrk said: {said}")
-    return {"": float(rate[1]), "-p99": float(slow[1]) * _MICROSECONDS[slow[2]]}
+    return {"": float(rate[1]), SLOWEST: float(slow[1]) * _MILLISECONDS[slow[2]]}

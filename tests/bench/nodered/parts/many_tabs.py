@@ -7,10 +7,11 @@ import time
 from collections.abc import Callable, Iterator
 from statistics import median
 
-from nodered.contest import FAILURES, Contest, Values, keep, rows_of
+from figures import Row
+
+from nodered.contest import Contest, Values, keep, rows_of
 from nodered.flow_files import Worker, with_change
 from nodered.flow_files import tabs as make_tabs
-from nodered.rows import Row
 from nodered.runtimes import Runtime
 
 SIZES: tuple[tuple[Worker, tuple[int, ...]], ...] = (
@@ -26,20 +27,29 @@ HEAP_MIB = 12_000
 """Node.js's limit, so that 25,000 nodes do not run into it."""
 
 
-def tabs(contest: Contest) -> Iterator[Row]:
-    """Time of a full deploy, of one changed node, and memory, each over new processes."""
+def tabs(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Deploying many tabs.
+
+    Each tab has five nodes, and each sample uses a new process. Memory is the resident size three
+    seconds after the start, minus that with one tab, for each further tab. A deploy is timed until
+    the flows have started. Even for one changed node, it parses and writes the whole flows file.
+    """
+    contest = Contest(repetitions)
     for worker, sizes in SIZES:
         alone = _measured(contest, 1, worker, deploys=False)
-        for count in sizes[:1] if contest.quick else sizes:
+        for count in sizes[:1] if quick else sizes:
             values = _measured(contest, count, worker, deploys=True)
             for contestant, found in values.items():
-                base = median(alone[contestant]["-memory"]) if contestant in alone else 0.0
-                found["-memory"] = [
-                    max(each - base, 0.001) * 1024 / (count - 1) for each in found["-memory"]
+                base = median(alone[contestant]["memory"])
+                found["memory"] = [
+                    max(each - base, 0.001) * 1024 / (count - 1) for each in found["memory"]
                 ]
-            for suffix, unit in (("-deploy", "s"), ("-one-node", "s"), ("-memory", "KiB/tab")):
-                chosen: Values = {who: {suffix: found[suffix]} for who, found in values.items()}
-                yield from rows_of(f"tabs-{count}-{worker}", unit, chosen)
+            for suffix, unit in (
+                ("full deploy", "s"),
+                ("one changed node", "s"),
+                ("memory", "KiB/tab"),
+            ):
+                yield from rows_of(f"{count:,} tabs with a {worker}, ", unit, values, suffix)
 
 
 def _measured(contest: Contest, count: int, worker: Worker, *, deploys: bool) -> Values:
@@ -48,14 +58,8 @@ def _measured(contest: Contest, count: int, worker: Worker, *, deploys: bool) ->
     starters = contest.starters(flow, heap_mib=HEAP_MIB)
     values: Values = {}
     for number in range(contest.repetitions):
-        for contestant, begin in tuple(starters.items()):
-            try:
-                found = _one(begin, number, deploys=deploys)
-            except FAILURES as error:
-                del starters[contestant]
-                values.pop(contestant, None)
-                contest.fail(f"tabs-{count}-{worker}", contestant, error)
-                continue
+        for contestant, begin in starters.items():
+            found = _one(begin, number, deploys=deploys)
             keep(values.setdefault(contestant, {}), found)
     return values
 
@@ -63,9 +67,9 @@ def _measured(contest: Contest, count: int, worker: Worker, *, deploys: bool) ->
 def _one(begin: Callable[[], Runtime], number: int, *, deploys: bool) -> dict[str, float]:
     with begin() as runtime:
         time.sleep(SETTLE_S)
-        found = {"-memory": runtime.memory_mib()}
+        found = {"memory": runtime.memory_mib()}
         if deploys:
-            for suffix, kind in (("-deploy", "full"), ("-one-node", "nodes")):
+            for suffix, kind in (("full deploy", "full"), ("one changed node", "nodes")):
                 changed = with_change(runtime.flow, f"{kind}{number}")
                 found[suffix] = runtime.deploy(json.dumps(changed).encode(), kind)
     return found

@@ -11,22 +11,34 @@ from contextlib import contextmanager
 from pathlib import Path
 from time import perf_counter
 
+from figures import Row
 from ports import free_port
 
 from nodered.contest import Contest, Contestant, rows_of
-from nodered.flow_files import Flow, names, read, with_broker
-from nodered.rows import Row
+from nodered.flow_files import Flow, read, with_broker
 from nodered.runtimes import HOST, Runtime, RuntimeFailedError
 
 PAUSE_S = 0.4
 """From the start of the subscriber to the first message: mosquitto's client gives no sign."""
 
 LIMIT_S = 60
+FLOWS = {
+    "mqtt-q0": "QoS 0",
+    "mqtt-q0-fn": "QoS 0, through a function",
+    "mqtt-q1": "QoS 1",
+    "mqtt-q1-fn": "QoS 1, through a function",
+}
 
 
-def mqtt(contest: Contest) -> Iterator[Row]:
-    """Messages per second, QoS 0 and 1, with and without a function node in between."""
-    total = 5_000 if contest.quick else 20_000
+def mqtt(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """MQTT in and out.
+
+    A client publishes 20,000 messages of 59 bytes to Mosquitto, and the flow passes them on to
+    another topic. The clock stops when a subscriber has received the last one, and a lost message
+    fails the run. The runtimes take turns, after one round that warms them up.
+    """
+    contest = Contest(repetitions)
+    total = 5_000 if quick else 20_000
     with mosquitto() as port:
 
         def vary(contestant: Contestant, flow: Flow) -> Flow:
@@ -35,8 +47,8 @@ def mqtt(contest: Contest) -> Iterator[Row]:
         def measure(runtime: Runtime) -> Mapping[str, float]:
             return {"": _rate(runtime.flow, port, total)}
 
-        for name in names("mqtt-"):
-            values = contest.in_turn(name, read(name), measure, vary=vary)
+        for file, name in FLOWS.items():
+            values = contest.in_turn(read(file), measure, vary=vary)
             yield from rows_of(name, "messages/s", values)
 
 

@@ -1,11 +1,9 @@
-"""Rows of the engine's figures, and the small flows that they are measured with."""
+"""The small flows that the engine is measured with."""
 
 from __future__ import annotations
 
 import asyncio
-import statistics
 from collections.abc import Callable, Coroutine
-from dataclasses import dataclass
 from typing import Any
 
 from vgd_kernel.engine import Run, start
@@ -25,31 +23,9 @@ BODIES: dict[str, dict[str, Any]] = {
 """What the nodes of a chain are; ``python`` is the function node with a Python body."""
 
 
-@dataclass(frozen=True, slots=True)
-class Row:
-    """One measured number.
-
-    Attributes:
-        name: What was measured.
-        unit: Of ``value``, ``minimum`` and ``maximum``.
-        value: Median of the repetitions.
-        repetitions: How many there were.
-        minimum: Smallest.
-        maximum: Largest.
-    """
-
-    name: str
-    unit: str
-    value: float
-    repetitions: int
-    minimum: float
-    maximum: float
-
-
-def row(name: str, unit: str, values: list[float]) -> Row:
-    """Return the row of all repetitions."""
-    median = statistics.median(values)
-    return Row(name, unit, median, len(values), min(values), max(values))
+def scale_of(*, quick: bool) -> int:
+    """Return the number from which a part derives how many messages it sends."""
+    return 100_000 if quick else 1_000_000
 
 
 def chain(body: dict[str, Any], length: int) -> list[dict[str, Any]]:
