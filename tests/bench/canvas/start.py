@@ -18,7 +18,7 @@ from servers import answers
 from waiting import wait_until
 
 ROOT = Path(__file__).parents[3]
-FLOW = "first.flow.json"
+FLOW = "1_start/first.flow.json"
 """The flow beside the first notebook; a double click opens it."""
 
 MARK = "JupyterLab: "
