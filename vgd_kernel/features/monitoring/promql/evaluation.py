@@ -1,4 +1,9 @@
-"""Evaluates PromQL expressions against the recent samples that the rules need."""
+"""Evaluates PromQL expressions against the recent samples that the rules need.
+
+Each part of an expression is evaluated again only when one of its metrics has changed, or when
+time alone can change its result: a rate until the last change has left its range, and other
+functions of time always.
+"""
 
 from __future__ import annotations
 
@@ -8,6 +13,7 @@ from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache, partial
+from typing import TypeVar
 
 from vgd_kernel.features.monitoring.promql.functions import (
     AGGREGATIONS,
@@ -42,6 +48,9 @@ MAX_POINTS = 4_000_000
 CACHED_SERIES = 32_768
 """Every round matches and groups the labels of the same series."""
 
+MAX_REPEATS = 120
+"""The rounds after which the series of an unchanged metric are updated, to free old points."""
+
 
 class Series:
     """The recent points of one series, oldest first."""
@@ -74,6 +83,83 @@ class Series:
         return Window(self.times[first:], self.values[first:], start_s, end_s)
 
 
+class _Metric:
+    """The series of one name. A round that repeats the last samples touches none of them.
+
+    Attributes:
+        version: Grows whenever the samples change.
+        points: An upper bound on the number of points, which is exact after `catch_up`.
+    """
+
+    def __init__(self) -> None:
+        self.current: Vector = {}
+        self.past: dict[Labels, Series] = {}
+        self.version = self.points = 0
+        self._samples: list[Sample] | None = None  # those that the next round may repeat
+        self._live: list[tuple[Series, float]] = []  # the current values of the series with a past
+        self._repeats: list[float] = []  # the times of rounds that `past` does not have yet
+        self._now_s = self._previous_s = self._changed_s = -math.inf
+        self._longest_s = 0.0
+        self._needs_past: Callable[[Labels], bool] = lambda labels: False
+
+    def serve(self, ranges: list[Selector]) -> None:
+        self.catch_up()
+        self._samples = None
+        self._longest_s = max((each.range_s for each in ranges), default=0.0)
+        self._needs_past = lru_cache(CACHED_SERIES)(partial(_any_selects, ranges))
+
+    def advance(self, now_s: float, samples: list[Sample]) -> None:
+        is_repeat = now_s > self._now_s and samples == self._samples
+        if not is_repeat or len(self._repeats) >= MAX_REPEATS:
+            self.catch_up()
+        self._previous_s, self._now_s = self._now_s, now_s
+        if is_repeat:
+            self._repeats.append(now_s)
+            self.points += len(self._live)
+            return
+        self.current, self._live = {}, []
+        self.add(samples)
+        self._samples = samples
+
+    def add(self, samples: list[Sample]) -> None:
+        self.catch_up()
+        self.version += 1
+        self._samples, self._changed_s = None, self._now_s
+        for _, labels, value in samples:
+            key = pairs_of(labels)
+            self.current[key] = value
+            series = self.past.get(key)
+            if series is None and self._longest_s and self._needs_past(key):
+                series = self.past[key] = Series()
+            if series is not None:
+                series.append(self._now_s, value)
+                self._live.append((series, value))
+        self._expire()
+
+    def catch_up(self) -> None:
+        """Add the points of the repeated rounds to `past`."""
+        if not self._repeats:
+            return
+        for series, value in self._live:
+            for time_s in self._repeats:
+                series.append(time_s, value)
+        self._repeats = []
+        self._expire()
+
+    def _expire(self) -> None:
+        self.points = 0
+        for labels, series in tuple(self.past.items()):
+            if old := bisect_right(series.times, self._now_s - self._longest_s):
+                series.drop(old)
+            self.points += len(series.times)
+            if not series.times:
+                del self.past[labels]
+
+    def is_constant(self, start_s: float) -> bool:
+        """Return whether it has had several rounds after a time, and no change since then."""
+        return self._changed_s <= start_s < self._previous_s
+
+
 class History:
     """The current samples, and only as much of the past as the rules' selectors need.
 
@@ -81,70 +167,67 @@ class History:
         now_s: Time of the newest samples, on a monotonic clock.
         wall_s: The same moment on the wall clock, for ``time()``.
         is_cut: Old points were dropped, because there were more than `MAX_POINTS`.
+        results: The last result of each expression, with the version of its inputs.
     """
 
     def __init__(self) -> None:
         self.now_s = self.wall_s = 0.0
         self.is_cut = False
-        self._ranges: dict[str, list[Selector]] = {}
-        self._current: defaultdict[str, dict[Labels, float]] = defaultdict(dict)
-        self._past: defaultdict[str, dict[Labels, Series]] = defaultdict(dict)
-        self._needs_past: dict[str, Callable[[Labels], bool]] = {}
+        self.results: dict[Expression, tuple[object, Vector]] = {}
+        self._metrics: dict[str, _Metric] = {}
 
     @property
     def names(self) -> Iterable[str]:
         """The names of the samples that the selectors need; others are ignored."""
-        return self._ranges.keys()
+        return self._metrics.keys()
 
     def serve(self, selectors: Iterable[Selector]) -> None:
         """Retain the samples that these selectors need from now on."""
-        self._ranges, self.is_cut = {}, False
-        for selector in selectors:
-            ranges = self._ranges.setdefault(selector.name, [])
-            if selector.range_s:
-                ranges.append(selector)
-        self._needs_past = {
-            name: lru_cache(CACHED_SERIES)(partial(_any_selects, ranges))
-            for name, ranges in self._ranges.items()
-        }
+        self.results, self.is_cut = {}, False
+        by_name = _by_name(selectors)
+        self._metrics = {name: self._metric(name) for name in by_name}
+        for name, metric in self._metrics.items():
+            metric.serve([each for each in by_name[name] if each.range_s])
+
+    def _metric(self, name: str) -> _Metric:
+        return self._metrics.get(name) or _Metric()
 
     def advance(self, now_s: float, wall_s: float, samples: Iterable[Sample]) -> None:
         """Take the samples of a later moment; a series that is not among them is stale."""
         self.now_s, self.wall_s = now_s, wall_s
-        self._current.clear()
-        self.add(samples)
-        points = 0
-        for name, past in self._past.items():
-            longest_s = max((each.range_s for each in self._ranges.get(name, ())), default=0.0)
-            for labels, series in tuple(past.items()):
-                if old := bisect_right(series.times, now_s - longest_s):
-                    series.drop(old)
-                points += len(series.times)
-                if not series.times:
-                    del past[labels]
-        if points > MAX_POINTS:
+        by_name = _by_name(samples)
+        for name, metric in self._metrics.items():
+            metric.advance(now_s, by_name[name])
+        self._limit_points()
+
+    def _limit_points(self) -> None:
+        metrics = self._metrics.values()
+        if sum(metric.points for metric in metrics) <= MAX_POINTS:
+            return
+        for metric in metrics:
+            metric.catch_up()  # makes the count exact
+        if sum(metric.points for metric in metrics) > MAX_POINTS:
             self.is_cut = True
-            for past in self._past.values():
-                for series in past.values():
+            for metric in metrics:
+                for series in metric.past.values():
                     series.drop(len(series.times) // 4)
 
     def add(self, samples: Iterable[Sample]) -> None:
         """Add to the current samples, as recording rules do."""
-        for name, labels, value in samples:
-            ranges = self._ranges.get(name)
-            if ranges is None:
-                continue
-            key = pairs_of(labels)
-            self._current[name][key] = value
-            series = self._past[name].get(key)
-            if series is None and ranges and self._needs_past[name](key):
-                series = self._past[name][key] = Series()
-            if series is not None:
-                series.append(self.now_s, value)
+        for name, own in _by_name(samples).items():
+            if name in self._metrics:
+                self._metrics[name].add(own)
+
+    def version(self, selector: Selector) -> object:
+        """Return a value that stays equal only while the selected series are constant."""
+        metric = self._metric(selector.name)
+        if selector.range_s and not metric.is_constant(self.now_s - selector.range_s):
+            return object()
+        return metric.version
 
     def instant(self, selector: Selector) -> dict[Labels, float]:
         """Return the current values."""
-        series = self._current.get(selector.name, {})
+        series = self._metric(selector.name).current
         if not selector.matchers:
             return dict(series)
         return {key: value for key, value in series.items() if _selects(selector, key)}
@@ -152,9 +235,21 @@ class History:
     def in_range(self, selector: Selector) -> Iterator[tuple[Labels, Series]]:
         """Yield the series with points in a range, whose start is open, as in Prometheus 3."""
         start_s = self.now_s - selector.range_s
-        for key, series in self._past.get(selector.name, {}).items():
+        metric = self._metric(selector.name)
+        metric.catch_up()
+        for key, series in metric.past.items():
             if series.times[-1] > start_s and _selects(selector, key):
                 yield key, series
+
+
+_Named = TypeVar("_Named", Sample, Selector)
+
+
+def _by_name(items: Iterable[_Named]) -> defaultdict[str, list[_Named]]:
+    groups: defaultdict[str, list[_Named]] = defaultdict(list)
+    for item in items:
+        groups[item.name].append(item)
+    return groups
 
 
 def _any_selects(selectors: Iterable[Selector], labels: Labels) -> bool:
@@ -177,11 +272,35 @@ _UNLABELLED: Labels = frozenset()
 
 
 def evaluate(expression: Expression, history: History) -> Vector:
-    """Return the series of an expression with their values.
+    """Return the series of an expression with their values. Do not modify the result.
 
     Raises:
         PromqlError: The two sides of an operator do not match one to one.
     """
+    version, known = _version(expression, history), history.results.get(expression)
+    if known is None or known[0] != version:
+        known = history.results[expression] = version, _compute(expression, history)
+    return known[1]
+
+
+def _version(expression: Expression, history: History) -> object:
+    """Return a value that stays equal only while the result of an expression does."""
+    match expression:
+        case Number(value):
+            return repr(value)  # 0 and -0 are equal, but divide differently
+        case Selector():
+            return history.version(expression)
+        case Aggregation():
+            return _version(expression.operand, history)
+        case Call(function, arguments):
+            has_range = any(kind_of(each) == "range" for each in arguments)
+            if function == "time" or (has_range and function not in ZERO_IF_CONSTANT):
+                return object()
+            return [_version(each, history) for each in arguments]
+    return _version(expression.left, history), _version(expression.right, history)
+
+
+def _compute(expression: Expression, history: History) -> Vector:
     match expression:
         case Number(value):
             return {_UNLABELLED: value}
