@@ -64,6 +64,7 @@ class _Memory:
     usual_p99_s: float = 0.0
     timed_s: float = 0.0
     shown: dict[str, set[Key]] = field(default_factory=dict)
+    at_rest: tuple[FlowReading, Findings] | None = None  # the last round, if nothing happened
 
 
 class Analysis:
@@ -76,16 +77,38 @@ class Analysis:
 
     def analyze(self, seen: Observation, elapsed_s: float) -> Findings:
         """Analyze a round that came ``elapsed_s`` after the previous one."""
-        self._findings = findings = Findings(flows=frozenset(seen.flows))
+        findings = Findings(flows=frozenset(seen.flows))
         self._lasted, self._lasting, self._elapsed_s = self._lasting, {}, elapsed_s
         self._memories = {n: m for n, m in self._memories.items() if n in seen.flows}
         for flow in seen.flows.values():
             if flow.is_rolling:
                 findings.unmeasured.add(Subject(flow.name))
                 continue
-            for symptom in self._of_flow(flow, seen):
-                findings.symptoms.setdefault(symptom.key, symptom)
+            own = self._findings_of(flow, seen)
+            findings.symptoms |= own.symptoms
+            findings.unmeasured |= own.unmeasured
+            findings.traffic |= own.traffic
+            findings.failures |= own.failures
+        self._findings = findings
         findings.symptoms.update((symptom.key, symptom) for symptom in self._crowded(seen))
+        return findings
+
+    def _findings_of(self, flow: FlowReading, seen: Observation) -> Findings:
+        """Analyze a deployment, unless it is at rest and its reading has not changed."""
+        if flow.name not in self._memories:
+            self._memories[flow.name] = _Memory(flow.revision)
+        memory = self._memories[flow.name]
+        if memory.at_rest is not None and memory.at_rest[0] == flow:
+            return memory.at_rest[1]
+        self._findings = findings = Findings()
+        timers = len(self._lasting)
+        for symptom in self._of_flow(flow, seen, memory):
+            findings.symptoms.setdefault(symptom.key, symptom)
+        # an equal round still matters if a condition is being timed, or a baseline learns from it
+        is_suspect = bool(findings.symptoms) or len(self._lasting) > timers
+        has_traffic = any(findings.traffic.values())
+        has_latency = any(copy.p99_s is not None for copy in flow.copies)
+        memory.at_rest = None if is_suspect or has_traffic or has_latency else (flow, findings)
         return findings
 
     def _lasts(self, key: Key, seconds: float) -> bool:
@@ -97,8 +120,7 @@ class Analysis:
             self._findings.unmeasured.add(key)
         return lasts
 
-    def _of_flow(self, flow: FlowReading, seen: Observation) -> Iterator[Symptom]:
-        memory = self._memories.setdefault(flow.name, _Memory(flow.revision))
+    def _of_flow(self, flow: FlowReading, seen: Observation, memory: _Memory) -> Iterator[Symptom]:
         if memory.revision != flow.revision:
             memory.revision = flow.revision
             memory.errors.begin_revision()
