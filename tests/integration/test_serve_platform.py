@@ -65,8 +65,10 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
             # 3. files, secrets and the audit log are there on the command line, too
             monkeypatch.setenv("VGD_SERVER_URL", served.api)
             monkeypatch.setenv("VGD_SERVER_TOKEN", TOKEN)
-            monkeypatch.setattr("sys.stdin", io.StringIO("Bl\u00e5haj#2026\n"))
+            monkeypatch.setattr("sys.stdin", io.StringIO("Bl\u00e5haj#2026\n" * 2))
             assert main(["secret", "set", "n1", "password"]) == 0
+            assert main(["secret", "set", "shop"]) == 0
+            assert main(["secret", "set", "shop"]) == 0  # the input has ended
             assert main(["secret", "rm", "n1", "--json"]) == 0
             (folder / "echo.flow.json").write_text(json.dumps(ECHO))
             assert main(["flows", "put", str(folder / "echo.flow.json"), "copy.flow.json"]) == 0
@@ -74,6 +76,9 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
             assert main(["audit", "--json"]) == 0
             printed = capsys.readouterr().out
             assert "Bl\u00e5haj" not in printed
+            assert 'Stored the secret "password" of node "n1".\n' in printed
+            assert 'Stored the secret "shop". Refer to it in a flow as ${secret:shop}.' in printed
+            assert 'The value was empty, so the secret "shop" is now unset.' in printed
             assert '"permission": "secrets:change"' in printed
             assert f'"who": "{getpass.getuser()}"' in printed
 

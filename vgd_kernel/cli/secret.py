@@ -11,6 +11,9 @@ NAME = "secret"
 HELP = "list, set and remove secrets; values are never shown"
 PERMISSION = {"list": "secrets:read", "set": "secrets:change", "rm": "secrets:change"}
 
+_DEFAULT_NAME = "value"
+"""The name under which a secret is stored if it belongs to no node."""
+
 _STILL_RUNNING = (
     "vgd: note: flows that are running keep the old value until you deploy them again, or stop "
     "and start them. Jobs use the new value from their next run."
@@ -25,7 +28,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     keep.add_argument("node", metavar="NODE", help="node ID, or a name for vgd.secret(NAME)")
     keep.add_argument(
-        "name", nargs="?", default="value", metavar="NAME", help="a node's secret, such as password"
+        "name",
+        nargs="?",
+        default=_DEFAULT_NAME,
+        metavar="NAME",
+        help="a node's secret, such as password",
     )
     forget = verbs.add_parser("rm", help="delete secrets, such as those of a deleted node")
     forget.add_argument("node", metavar="NODE", help="node ID")
@@ -36,12 +43,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run the verb, and print the resulting secret names."""
+    """Run the verb, and print a confirmation or the resulting secret names."""
     with server() as client:
         match arguments.verb:
             case "set":
                 earlier = client.secrets()
-                client.set_secrets(arguments.node, {arguments.name: _ask(arguments.name)})
+                value = _ask(arguments.name)
+                client.set_secrets(arguments.node, {arguments.name: value})
+                if not arguments.json:
+                    say(_confirmation(arguments.node, arguments.name, is_empty=not value))
                 if any(row["node"] == arguments.node for row in earlier):
                     say(_STILL_RUNNING, error=True)
             case "rm" if arguments.name:
@@ -50,10 +60,20 @@ def run(arguments: argparse.Namespace) -> int:
                 client.remove_secrets(arguments.node)
         secrets = client.secrets()
     if arguments.verb == "set" and not arguments.json:
-        secrets = [row for row in secrets if row["node"] == arguments.node]
+        return 0
     rows = secrets if arguments.json else [{**s, "names": ", ".join(s["names"])} for s in secrets]
     print_rows(rows, ("node", "names"), as_json=arguments.json)
     return 0
+
+
+def _confirmation(node: str, name: str, *, is_empty: bool) -> str:
+    is_standalone = name == _DEFAULT_NAME
+    subject = f'the secret "{node}"' if is_standalone else f'the secret "{name}" of node "{node}"'
+    if is_empty:
+        return f"The value was empty, so {subject} is now unset."
+    if is_standalone:
+        return f"Stored {subject}. Refer to it in a flow as ${{secret:{node}}}."
+    return f"Stored {subject}."
 
 
 def _ask(name: str) -> str:
