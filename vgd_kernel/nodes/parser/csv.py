@@ -32,6 +32,7 @@ class Csv(Node):
     **Parsing**: one message per row (with `parts`) or one message with an array of all rows. Column
     names come from the node or from the first line; without names, columns are called `col1`,
     `col2`, … Lines may arrive one by one as a sequence. `msg.columns` contains the names.
+    A byte order mark is ignored, except in Node-RED's runtime.
 
     **Writing**: the input is an object, or an array of objects, arrays or values. Column names come
     from the node, from `msg.columns` or from the first object. The header row is written never,

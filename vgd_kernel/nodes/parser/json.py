@@ -33,6 +33,7 @@ class Json(Node):
     **Input**: a string or buffer to parse, or an object, array, number or boolean to serialize.
     With *Always convert to a JSON string* or *Always convert to an object*, a value that is already
     in that form is passed on unchanged. So is a message without the property.
+    A byte order mark is ignored, except in Node-RED's runtime.
 
     If `msg.schema` contains a JSON Schema, the value is validated against it. If the value is
     valid, `msg.schema` is removed. Otherwise `msg.schemaError` lists the errors.
