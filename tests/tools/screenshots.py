@@ -255,7 +255,7 @@ PICTURES = (
         view("mesh", "[data-testid='mesh-stage'] :text('invoices')"),
     ),
     Picture("3_automation/7_sandbox", "sandboxed.run()", data_panel("add up", "errors")),
-    Picture("4_ai/1_labeling", "tickets.classify(", form("label")),
+    Picture("4_ai/1_labeling", "tickets.classify(", form("label", whole_flow=False)),
     Picture("4_ai/2_rag", "ask.chat()", chat),
     Picture("4_ai/3_agent", "deployment.questions("),
     Picture("4_ai/4_publish", "offer.token("),
@@ -340,6 +340,7 @@ flow"""
 
 def capture_report_flow(page: Page, lab: Lab) -> None:
     """Save a finished report flow with the table of one step."""
+    page.set_viewport_size(VIEWPORT | {"height": 960})  # so that the whole canvas is visible
     open_lab(page, lab, write_notebook(lab, "report.ipynb", REPORT_CELL))
     wait_for_kernel(page)
     page.evaluate("window.jupyterapp.shell.collapseLeft()")
@@ -454,8 +455,9 @@ def reset(page: Page, lab: Lab) -> None:
 def main(prefixes: list[str]) -> int:
     """Capture the selected images, and return 1 if any failed."""
     tasks = {each.name: partial(capture, picture=each) for each in PICTURES}
+    # these come last, because they resize the window
     tasks["report_flow"] = capture_report_flow
-    tasks[ANIMATION] = record_animation  # last, because it resizes the window
+    tasks[ANIMATION] = record_animation
     chosen = [name for name in tasks if name.startswith(tuple(prefixes or [""]))]
     if not chosen:
         print(f"No image's name starts with {' or '.join(prefixes)}.", file=sys.stderr)
