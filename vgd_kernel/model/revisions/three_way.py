@@ -198,8 +198,8 @@ def _merge_ids(base: list[Any], ours: list[Any], theirs: list[Any]) -> list[Any]
 
 
 def _own(entry: Mapping[str, Any]) -> dict[str, Any]:
-    """Return an entry without its references, which change when others come and go."""
-    return {key: value for key, value in entry.items() if key != "wires" and key not in _IDS}
+    """Return an entry without its references and place, which change when others come and go."""
+    return {key: value for key, value in entry.items() if key not in ("wires", *_IDS, *_PLACES)}
 
 
 def _without(entry: Mapping[str, Any], gone: set[str]) -> Entry:

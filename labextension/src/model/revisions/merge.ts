@@ -177,11 +177,10 @@ function mergeIds(base: List, ours: List, theirs: List): List {
   return [...retained, ...theirs.filter(id => !base.includes(id) && !ours.includes(id))];
 }
 
-/** An entry without its references, which change when others come and go. */
+/** An entry without its references and place, which change when others come and go. */
 function own(entry: Entry): Record<string, Json> {
-  return Object.fromEntries(
-    Object.entries(entry).filter(([key]) => key !== 'wires' && !IDS.includes(key))
-  );
+  const ignored = ['wires', ...IDS, ...PLACES];
+  return Object.fromEntries(Object.entries(entry).filter(([key]) => !ignored.includes(key)));
 }
 
 function without(entry: Entry, removed: ReadonlySet<string>): Entry {
