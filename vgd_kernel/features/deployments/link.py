@@ -290,11 +290,6 @@ class Link:
         report = self._known[op] = decode(answer, known)
         return report
 
-    @property
-    def measured(self) -> dict[str, Any]:
-        """The worker's last report of its metrics; empty before the first."""
-        return self._known.get("measure", {})
-
     async def _request(self, op: str, fields: dict[str, Any]) -> Any:
         if self.is_lost:
             raise self._lost_error()

@@ -51,11 +51,6 @@ class Goal:
         return self.measure in ("errors", "latency")
 
     @property
-    def affects_health(self) -> bool:
-        """Whether it can give a verdict outside of a rollout."""
-        return self.limit is not None or self.measure == "value"
-
-    @property
     def unit(self) -> str:
         return _UNITS.get(self.measure, "")
 

@@ -101,10 +101,7 @@ class Outcome(BaseModel):
     ) -> None:
         """Add time during which it was supposed to run."""
         self.seen = now
-        number = int(now // DAY_S)
-        if number not in self.days:
-            self.days[number] = Day()
-        day = self.days[number]
+        day = self.days.setdefault(int(now // DAY_S), Day())
         day.watched_s += seconds
         day.down_s += 0.0 if is_up else seconds
         day.degraded_s += seconds if is_degraded else 0.0

@@ -6,7 +6,7 @@ import asyncio
 import logging
 import time
 from collections import Counter, deque
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -65,8 +65,6 @@ class Readings:
         self._controller = controller
         self._marks: dict[str, tuple[int, Counts]] = {}  # epoch and counts, by replica
         self._past: deque[tuple[float, int, Counts]] = deque()  # time, revision, slice
-        self._answers: dict[str, Json] = {}  # those of the last poll
-        self._reports: dict[str, tuple[int, object]] = {}  # number and content, before that poll
         self._lock = asyncio.Lock()
 
     def past(self, revision: int) -> list[Counts]:
@@ -84,45 +82,16 @@ class Readings:
     ) -> Reading:
         """Poll all replicas; with ``ends``, also have them measure the latency to those nodes.
 
-        A routine check accepts the last report of a metered device. If no goal gives a verdict on
-        health, it also reuses the last responses while the workers report no change.
+        A routine check accepts the last report of a metered device.
         """
         async with self._lock:
             item = self._controller.machine.items.get(spec.row.name)
             copies = list(item.wanted()) if item is not None else []
             crossed = [id for c in spec.crossings if not is_shift(c) for id in c.targets]
-            # a report may be some seconds old, which must not delay a verdict
-            may_reuse = is_routine and not any(goal.affects_health for goal in goals)
-            reports = dict(self._last_reports(copies, crossed)) if may_reuse else {}
-            if all(self._is_unchanged(copy.id, reports) for copy in copies):
-                answers = {copy.id: self._answers[copy.id] for copy in copies}
-            else:
-                answers = await self.ask(copies, goals, ends, crossed, is_routine=is_routine)
-            self._answers, self._reports = answers, reports
+            answers = await self.ask(copies, goals, ends, crossed, is_routine=is_routine)
             # a group is judged by the devices that answer
             copies = [copy for copy in copies if copy.id in answers or not copy.device]
             return self._reading(spec, copies, answers, has_memory=_needs_memory(goals))
-
-    def _last_reports(
-        self, copies: Sequence[Copy], crossed: Sequence[str]
-    ) -> Iterator[tuple[str, tuple[int, object]]]:
-        """Yield each replica's ID with the number and content of its worker's last report on it."""
-        for copy in copies:
-            link = self._controller.links.get(copy.address)
-            if link is None or link.card.uplink == METERED or copy.phase != "running":
-                continue
-            if copy.id not in self._marks or self._marks[copy.id][0] != copy.epoch:
-                continue  # the report may be about its predecessor
-            report = link.measured
-            if "number" in report and copy.id in report["copies"]:  # older workers have no number
-                yield copy.id, (report["number"], (copy.epoch, crossed, report["copies"][copy.id]))
-
-    def _is_unchanged(self, id: str, reports: Mapping[str, tuple[int, object]]) -> bool:
-        """Return whether a report has arrived since the last poll, and shows no change."""
-        if not (id in reports and id in self._reports and id in self._answers):
-            return False
-        (number, content), (old_number, old_content) = reports[id], self._reports[id]
-        return number > old_number and content == old_content
 
     async def ask(
         self,
