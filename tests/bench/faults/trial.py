@@ -31,7 +31,9 @@ STATIONS = ("source", "middle", "sink")
 WORKERS = 5
 """One for each station, and some that wait for the death of another."""
 
-"""Nothing is expected by a time; this only ends a trial that hangs."""
+RECOVERY_LIMIT_S = 400.0
+"""This only ends a trial that replays messages forever. Finding a poison message in a backlog can
+take six worker starts and two replays of 30 s."""
 
 STILL_S = 0.5
 """A source that has not sent for so long waits for others; it ticks every 20 ms."""
@@ -192,8 +194,21 @@ class Trial:
     async def goes_on(self) -> float:
         """Wait for a message that is sent from now on; return the seconds until it arrived."""
         now = monotonic()
-        await until(lambda: bool(self.arrived()) and self.arrived()[-1][1] > now)
+        async with asyncio.timeout(RECOVERY_LIMIT_S):
+            while not self.arrived() or self.arrived()[-1][1] <= now:
+                await self._next_arrival()
         return next(arrived_s for _, sent_s, arrived_s in self.arrived() if sent_s > now) - now
+
+    async def _next_arrival(self) -> None:
+        """Wait for any message; if none comes, fail with the deployment's state and log."""
+        count = len(self._arrived)
+        try:
+            await until(lambda: len(self.arrived()) > count, "a message at the sink")
+        except AssertionError as error:
+            error.add_note(f"The deployment: {self.service.describe(NAME)}")
+            for row in self.service.journal(NAME).read("log"):
+                error.add_note(row.body["text"])
+            raise
 
     def lives(self) -> list[Life]:
         """Return what each life of the source has sent."""
