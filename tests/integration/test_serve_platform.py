@@ -65,8 +65,9 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
             # 3. files, secrets and the audit log are there on the command line, too
             monkeypatch.setenv("VGD_SERVER_URL", served.api)
             monkeypatch.setenv("VGD_SERVER_TOKEN", TOKEN)
-            monkeypatch.setattr("sys.stdin", io.StringIO("Bl\u00e5haj#2026\n" * 2))
+            monkeypatch.setattr("sys.stdin", io.StringIO("Bl\u00e5haj#2026\n"))
             assert main(["secret", "set", "n1", "password"]) == 0
+            monkeypatch.setattr("sys.stdin", io.StringIO("first line\nsecond line\n"))
             assert main(["secret", "set", "shop"]) == 0
             assert main(["secret", "set", "shop"]) == 0  # the input has ended
             assert main(["secret", "rm", "n1", "--json"]) == 0

@@ -79,4 +79,4 @@ def _confirmation(node: str, name: str, *, is_empty: bool) -> str:
 def _ask(name: str) -> str:
     if sys.stdin.isatty():
         return getpass.getpass(f"{name}: ")
-    return sys.stdin.readline().rstrip("\n")
+    return sys.stdin.read().rstrip("\n")  # a key or a certificate has several lines
