@@ -142,8 +142,10 @@ def idle_rows(_: int, /, *, quick: bool) -> Iterator[Row]:
 
     Profile: With one deployment, the cost is that of the heartbeats, lease checks and status
     requests that detect a lost worker. With 200, the server and the workers use about half each,
-    and no single task dominates. The server evaluates alerts, health and quotas and records
-    metrics. The workers check for faults, answer the server and index the message history, and
+    and no single task dominates. In the server, time series, quotas, collecting samples and
+    healing take about a tenth each, and alert rules a little less. Unchanged metrics are not
+    evaluated again, but a message per minute keeps the rates of these flows changing.
+    The workers check for faults, answer the server and index the message history, and
     spend only about an eighth of their time on the flows themselves.
     """
     seconds, many = (2, 5) if quick else (IDLE_S, 200)
