@@ -103,3 +103,15 @@ def test_a_recording_becomes_a_test_case_of_the_flow(flow, recording):
     assert flow.test()
     flow["double"].set(code="return msg")
     assert not flow.test()
+
+
+@pytest.mark.starts("node", "sh")
+def test_a_replay_runs_javascript_that_needs_an_isolate():
+    flow = Flow("classes")
+    code = "class Box { get size() { return 3; } }\nmsg.payload = new Box().size;\nreturn msg;"
+    flow.add("inject", name="start") >> flow.add("function", func=code) >> flow.add("debug")
+    with flow.run() as run:
+        recording = flow.record()
+        run.send("start", 1)
+        assert run.wait()
+        assert not recording.replay().differences(recording)

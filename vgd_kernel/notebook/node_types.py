@@ -22,7 +22,7 @@ def node(
 ) -> NodeClass | Callable[..., NodeClass]:
     """Turn a function into a node type and add it to the palette, replacing any old version.
 
-    The type exists only in this process. For flows that run elsewhere, use
+    A flow that you deploy or schedule takes the function along. To share the type itself, use
     `vgd_kernel.model.function_node` in a package with a ``vgd.nodes`` entry point.
 
     Args:

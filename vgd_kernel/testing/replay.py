@@ -10,6 +10,7 @@ from vgd_kernel.model import FlowDocument, Registry, installed
 from vgd_kernel.model.document.cases import ALWAYS_IGNORED, Expected, compare
 from vgd_kernel.model.message import clone
 from vgd_kernel.testing.clock import VirtualClock
+from vgd_kernel.testing.engines import engines
 from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 
@@ -21,7 +22,7 @@ async def replay(
 ) -> Recording:
     """Run a flow with the inputs of a recording at their times, and return a new recording.
 
-    Source nodes (inject, mqtt in) are not started. Their recorded messages are delivered to the
+    The recorded sources (inject, mqtt in) are not started. Their messages are delivered to the
     original receivers instead. Time is virtual, so delays complete instantly.
 
     Args:
@@ -39,7 +40,8 @@ async def replay(
         {**entry, "d": True} if entry["id"] in sources else dict(entry) for entry in document
     ]
     clock = VirtualClock(recording.started_s)
-    virtual = with_changes(options or RunOptions(), clock=clock)
+    options = options or RunOptions()
+    virtual = with_changes(options, clock=clock, services={**engines(), **options.services})
     run = await start(FlowDocument(entries), registry or installed(), virtual)
     try:
         recorder = run.record(limit=max(1, 10 * len(recording)))
