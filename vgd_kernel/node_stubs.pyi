@@ -790,7 +790,10 @@ class _SharedMethods:
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Reshapes a table from long to wide (pivot) or from wide to long (unpivot)."""
+        """Reshapes a table from long to wide (pivot) or from wide to long (unpivot).
+
+        Example: ``node.pivot_table(rows="day", column="region", values="units", function="mean")``
+        """
     def plot(
         self, /,
         kind: Literal["auto", "line", "scatter", "bar", "histogram", "box", "area", "heatmap", "map"] = "line",
@@ -1167,7 +1170,10 @@ class _SharedMethods:
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Removes or finds duplicate rows, or keeps the first rows, last rows or a random sample."""
+        """Removes or finds duplicate rows, or keeps the first rows, last rows or a random sample.
+
+        Example: ``node.unique_rows("region", keep="last")``
+        """
     def vector_store(
         self, /, file: StrPath = "vectors.db", *, collection: str = "documents",
         embeddings: NodeRef | str | bool | Mapping[str, Any] = "", prune: bool = True,

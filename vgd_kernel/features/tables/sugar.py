@@ -23,6 +23,7 @@ from vgd_kernel.features.tables.columns import (
 from vgd_kernel.features.tables.data_names import DATA_NAMES
 from vgd_kernel.features.tables.nodes._expression_parser import Syntax, parse
 from vgd_kernel.features.tables.nodes.filter_rows import Condition
+from vgd_kernel.features.tables.parameter_help import PARAMETER_HELP
 from vgd_kernel.model import Node
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.toolkit.builder.parameters import (
@@ -400,6 +401,7 @@ _METHODS = {
     "unique rows": Sugar(
         positional=(),
         parameters=(_names("columns", "columns", "The columns to compare. Defaults to all."),),
+        example='node.unique_rows("region", keep="last")',
     ),
     "join tables": Sugar(
         positional=("right",),
@@ -428,7 +430,10 @@ _METHODS = {
         parameters=(_FUNCTION_ARGUMENTS,),
         example='node.pipe(lambda df: df.assign(total=df["units"] * df["price"]))',
     ),
-    "pivot table": Sugar(positional=()),
+    "pivot table": Sugar(
+        positional=(),
+        example='node.pivot_table(rows="day", column="region", values="units", function="mean")',
+    ),
     "dataframe": Sugar(positional=(), lists=("columns",)),
     "plot": Sugar(
         positional=("kind",),
@@ -447,6 +452,11 @@ _METHODS = {
 }  # fmt: skip
 
 SUGAR = {
-    type: replace(_METHODS.get(type, Sugar()), tidy_rows=_tidy_rows, data_name=DATA_NAMES.get(type))
-    for type in _METHODS | DATA_NAMES
+    type: replace(
+        _METHODS.get(type, Sugar()),
+        tidy_rows=_tidy_rows,
+        data_name=DATA_NAMES.get(type),
+        help=PARAMETER_HELP.get(type, {}),
+    )
+    for type in _METHODS | DATA_NAMES | PARAMETER_HELP
 }

@@ -112,6 +112,7 @@ class Sugar:
         tidy_rows: Takes a node, a field with rows, and whether the node is new. Returns rows that
             give the same result with shorter code.
         data_name: Takes a node and the name of its input. Returns words for a variable.
+        help: By field, text that replaces the form's label in the help, without a final period.
     """
 
     positional: tuple[str, ...] | None = None
@@ -128,6 +129,7 @@ class Sugar:
     reserves_step_names: bool = False
     tidy_rows: Callable[[Node, str, bool], list[dict[str, Any]]] | None = None
     data_name: Callable[[Any, str], str] | None = None
+    help: Mapping[str, str] = field(default_factory=dict)
 
 
 def plain(value: Any) -> Any:
@@ -185,7 +187,7 @@ def derived_parameters(cls: type[Node], sugar: Sugar) -> Iterator[Parameter]:
             if hint.get("typeField") not in is_hidden:
                 hint.pop("typeField", None)  # the form asks for the type separately
             parameter = _of_field(key, snake_case(name), cls.model_fields[name], hint, sugar)
-            title = label_help(cls.spec.type, key, str(hint["title"]))
+            title = sugar.help.get(key) or label_help(cls.spec.type, key, str(hint["title"]))
             if hint["description"] and issubclass(cls, FunctionNode) and key != "run_in":
                 title = ""  # it only repeats the name
             text = f"{title}{'' if title.endswith('?') else '.'} {hint['description']}"

@@ -1,0 +1,52 @@
+"""Help for the Python parameters of table nodes whose form labels say too little on their own."""
+
+PARAMETER_HELP = {
+    "check table": {
+        "rules": (
+            'A list of dicts with "test" and "columns". The tests are "not empty", "unique", '
+            '"in range" and "row count" (both with "min" or "max"), "in list" (with "values"), '
+            '"has columns" and "exact columns"'
+        ),
+    },
+    "clean table": {
+        "rules": (
+            'A list of actions, or of dicts with "action" and "columns". "fill" takes "value", and '
+            '"replace" takes "value" and "to". "down", "up", "mean", "median" and "interpolate" '
+            'fill empty cells, within the groups in "by". "incomplete" drops rows with an empty '
+            'cell. The others are "blank rows", "blank columns", "trim", "text", "duration" and '
+            '"number" (with "decimal": "," for a decimal comma)'
+        ),
+    },
+    "dates and texts": {
+        "part": 'The date part that the action "part" extracts',
+        "period": 'The period that the action "period" rounds down to',
+        "find": 'The text that the action "replace" looks for',
+        "replacement": 'The text that the action "replace" inserts',
+        "width": 'The length that the action "pad" fills up to',
+    },
+    "join tables": {
+        "keys": (
+            "The key column, or a list of them. If the names differ (left_on and right_on in "
+            'pandas), map those of the first table to the second: {"customer_id": "id"}. '
+            "Defaults to all common columns"
+        ),
+    },
+    "pivot table": {
+        "rows": "The columns that identify a row (index or id_vars in pandas)",
+        "values": "The column to aggregate. Without it, the rows are counted",
+        "function": 'The aggregation. The default is "sum", whereas pandas averages',
+        "namesTo": "The new column for the unpivoted names (var_name in pandas)",
+        "valuesTo": "The new column for the unpivoted values (value_name in pandas)",
+    },
+    "read table": {"types": 'Types by column, such as {"code": str, "price": "decimal(12,2)"}'},
+    "resample": {"every": "The number of periods in each row"},
+    "select columns": {"renames": 'New column names, as {"old": "new"}'},
+    "unique rows": {
+        "count": 'The number of rows for the actions "first", "last" and "sample"',
+        "percent": 'The percentage of rows for the action "share"',
+    },
+    "window": {
+        "size": 'The number of rows in a moving window, or that "top" keeps in each group',
+        "offset": 'How many rows "previous" looks back, or "next" looks ahead',
+    },
+}
