@@ -21,6 +21,8 @@ const FOLDER = 'vgd-guide';
 const FIRST_OF_FLAT_COPY = `${FOLDER}/00_first_flow.ipynb`;
 const SECOND_FOLDER = 'vgd-guide-2';
 
+const SHOW_FOLDER = 'filebrowser:go-to-path';
+
 const FIRST = {
   command: 'vgd:open-guide',
   label: 'VisualGridDev Guide',
@@ -61,7 +63,12 @@ export const guidePlugin: JupyterFrontEndPlugin<void> = {
         execute: async () => {
           try {
             const folder = await bringGuide(new Api(serverSettings), contents);
-            await app.commands.execute('docmanager:open', { path: PathExt.join(folder, file) });
+            const path = PathExt.join(folder, file);
+            // the folder shows the order of the notebooks, and the files that they write
+            if (app.commands.hasCommand(SHOW_FOLDER)) {
+              await app.commands.execute(SHOW_FOLDER, { path: `/${PathExt.dirname(path)}` });
+            }
+            await app.commands.execute('docmanager:open', { path });
           } catch (error) {
             Notification.error(`Could not open the guide: ${reasonOf(error)}`);
           }
