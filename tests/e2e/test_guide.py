@@ -31,11 +31,12 @@ def missing_files(folder):
 
 
 def test_the_launcher_copies_the_guide_and_keeps_the_user_s_edits(plain_lab, page):
-    # 1. The tile copies all files and opens the first notebook.
+    # 1. The tile copies all files and opens the first notebook beside its folder.
     copy = plain_lab.root / "vgd-guide"
     open_lab(page, plain_lab)
     page.locator(".jp-LauncherCard", has_text="Guide").click()
     wait_for_document(page, f"vgd-guide/{FIRST}")
+    expect(listed(page, "2_canvas.ipynb")).to_be_visible()
     assert missing_files(copy) == []
 
     # 2. The file browser shows every name in full.
@@ -49,6 +50,7 @@ def test_the_launcher_copies_the_guide_and_keeps_the_user_s_edits(plain_lab, pag
     shutil.rmtree(copy / "5_administration")
     run_command(page, "vgd:open-hub-guide")
     wait_for_document(page, "vgd-guide/5_administration/1_hub.ipynb")
+    expect(listed(page, "3_go_live.ipynb")).to_be_visible()
     assert missing_files(copy) == []
     assert (copy / "1_start/sales.csv").read_text() == "edited"
 
@@ -60,6 +62,13 @@ def test_the_launcher_copies_the_guide_and_keeps_the_user_s_edits(plain_lab, pag
     assert missing_files(plain_lab.root / "vgd-guide-2") == []
     assert missing_files(copy) == ["index.ipynb"]
     assert (copy / "00_first_flow.ipynb").read_text() == "edited"
+
+    # 5. A link to a section of another page scrolls to that section.
+    jobs = "vgd-guide-2/reference/jobs.md"
+    run_command(page, "docmanager:open", path=jobs, factory="Markdown Preview")
+    # JupyterLab handles a link's clicks once it has resolved its URL
+    page.locator('a[href*="/reference/tables.md"][href$="#Changing-paths"]').first.click()
+    expect(page.get_by_role("heading", name="Changing paths")).to_be_in_viewport()
 
 
 def test_binder_s_workspace_opens_the_first_notebook(plain_lab, page):

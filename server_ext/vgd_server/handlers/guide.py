@@ -3,7 +3,7 @@
 import asyncio
 from base64 import b64encode
 
-from vgd_kernel.services.guide import guide_files
+from vgd_kernel.services.guide_copy import guide_copy
 from vgd_server.access import allowed
 from vgd_server.base import VGDHandler
 
@@ -16,7 +16,7 @@ class GuideHandler(VGDHandler):
 
 
 def _contents() -> dict[str, str]:
-    return {name: b64encode(file.read_bytes()).decode() for name, file in guide_files().items()}
+    return {name: b64encode(data).decode() for name, data in guide_copy().items()}
 
 
 ROUTES = [("/guide", GuideHandler)]

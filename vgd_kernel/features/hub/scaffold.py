@@ -1,6 +1,5 @@
 """Creates a hub's folder for ``vgd hub init``."""
 
-import shutil
 import socket
 from collections.abc import Iterator
 from importlib.resources import files
@@ -13,7 +12,8 @@ from urllib.parse import urlsplit
 from vgd_kernel.features.hub.accounts import check_access, spaces_account
 from vgd_kernel.features.hub.folder import TOKENS, HubFolder
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.guide import guide_files, guide_folder
+from vgd_kernel.services.guide import guide_folder
+from vgd_kernel.services.guide_copy import guide_copy
 from vgd_kernel.system.files import write_private
 from vgd_kernel.system.host import is_root
 
@@ -96,7 +96,7 @@ def _free_ports(public: int) -> Iterator[int]:
 
 
 def _copy_guide(target: Path) -> None:
-    for name, file in guide_files().items():
+    for name, data in guide_copy().items():
         if not (target / name).exists():
             (target / name).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copyfile(file, target / name)
+            (target / name).write_bytes(data)
