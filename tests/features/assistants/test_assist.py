@@ -247,7 +247,35 @@ def test_a_node_stays_in_its_sandbox_and_a_key_with_its_server(flow):
     for fields, remove in (({"sandbox": ""}, []), ({"type": "exec"}, []), (DOUBLE, ["f"])):
         with pytest.raises(FlowError, match="out of its sandbox"):
             draft.edit_open_flow([{"id": "f", **fields}], remove)
-    with pytest.raises(FlowError, match="only the user can change the server in url"):
+    with pytest.raises(FlowError, match="only the user can change url"):
         draft.edit_open_flow([{"id": "m", "url": "http://b.invalid/v1"}])
     draft.edit_open_flow([{"id": "m", "url": "http://a.invalid/v2"}, DOUBLE])
     assert draft.document.entry("m")["url"] == "http://a.invalid/v2"
+
+
+@pytest.mark.parametrize(
+    ("type", "field", "value"),
+    [
+        ("a2a agent", "token_url", "http://{}.invalid/token"),
+        ("endpoint", "address", "http://{}.invalid"),
+        ("read table", "endpoint", "http://{}.invalid"),
+        ("mcp server", "command", "bridge http://a.invalid/mcp --to {}.invalid"),
+    ],
+)
+def test_no_field_points_credentials_at_another_server(flow, type, field, value):
+    flow.add(type, id="n", **{field: value.format("a")})
+    flow.update("n", {"credentials": {"secret": "marker"}})
+    draft = draft_of(flow, flow.entries())
+    with pytest.raises(FlowError, match=f"only the user can change {field}"):
+        draft.edit_open_flow([{"id": "n", field: value.format("b")}])
+    draft.edit_open_flow([{"id": "n", "name": "Shop"}])
+    assert draft.document.entry("n")[field] == value.format("a")
+
+
+def test_a_node_that_a_later_edit_adds_again_stays_in_its_sandbox(flow):
+    flow.add("sandbox", id="box", scope="nodes")
+    flow.add("python", id="f", sandbox="box")
+    draft = draft_of(flow, flow.entries())
+    draft.edit_open_flow(remove=["f"])
+    with pytest.raises(FlowError, match="out of its sandbox"):
+        draft.edit_open_flow([{"id": "f", "type": "python"}])

@@ -29,8 +29,12 @@ from vgd_kernel.toolkit.security.secret_stripping import with_secrets
 
 _LAYOUT = frozenset({"x", "y", "w", "h", "l", "style"})
 
-
-_ADDRESS_FIELDS = ("url", "host", "hostname", "server", "broker", "port", "provider", "proxy")
+_CONTENT_FIELDS = frozenset({
+    "name", "label", "info", "sandbox", "code", "func", "outputs", "query", "table", "if_exists",
+    "keys", "method", "headers", "params", "body", "ret", "records", "types", "format", "sheet",
+    "title", "subject", "message", "text", "model", "temperature", "max_tokens", "timeout_s",
+})  # fmt: skip
+"""What a model may change in a node that has secrets. Any other field might select a server."""
 
 
 class Editor:
@@ -45,35 +49,16 @@ class Editor:
         Raises:
             FlowError: The edit is malformed, or changes what only a person may change.
         """
-        before = self._flow.entries()
         for id in dict.fromkeys(remove):
             self._remove(id)
         existing = {entry["id"] for entry in self._flow}
         for node in nodes:
             self._set(node)
-        for old in before:
-            if old["id"] in self._flow:
-                self._refuse_exposure(old, self._flow.entry(old["id"]))
         for node in nodes:
             if node.get("after"):
                 self._insert_after(str(node["after"]), node["id"])
         self._place([e["id"] for e in self._flow if e["id"] not in existing and "wires" in e])
         return self._flow
-
-    def _refuse_exposure(self, old: Entry, new: Mapping[str, Any]) -> None:
-        """Reject an edit that changes a node's sandbox, or sends its secrets to another server."""
-        if old.get("sandbox") and new.get("sandbox") != old["sandbox"]:
-            raise FlowError(f'Only the user can take "{old["id"]}" out of its sandbox.')
-        moved = [key for key in _ADDRESS_FIELDS if _server(old.get(key)) != _server(new.get(key))]
-        if moved and (
-            any((new.get("credentials") or {}).values())
-            or references_in(new)
-            or literals_in(dict(new), self._registry.get(new["type"]))
-        ):
-            raise FlowError(
-                f'Node "{old["id"]}" has credentials, so only the user can change the server in '
-                f"{', '.join(moved)}."
-            )
 
     def _remove(self, id: str) -> None:
         _refuse_sandbox(self._flow.entry(id))
@@ -183,9 +168,27 @@ def defaults_of(cls: type[Node] | None) -> Entry:
     return dict(describe(cls)["defaults"]) if cls else {}
 
 
-def _server(address: Any) -> str:
-    """Return an address without its path and query."""
-    return re.sub(r"(?s)(//[^/?#]*).*", r"\1", str(address or ""))
+def _refuse_exposure(old: Entry, new: Entry, cls: type[Node] | None) -> None:
+    """Reject an edit that changes a node's sandbox, or may send its secrets to another server."""
+    if old.get("sandbox") and new.get("sandbox") != old["sandbox"]:
+        raise FlowError(f'Only the user can take "{old["id"]}" out of its sandbox.')
+    if new == old or (cls and cls.spec.reaches == "nothing" and not cls.spec.config):
+        return
+    has_credentials = any((new.get("credentials") or {}).values())
+    if not (has_credentials or references_in(new) or literals_in(new, cls)):
+        return
+    defaults = defaults_of(cls)
+    old, new = defaults | old, defaults | new
+    guarded = {*old, *new} - _CONTENT_FIELDS - DOCUMENT_FIELDS - PRIVATE_FIELDS - _LAYOUT
+    if changed := sorted(key for key in guarded if _server(old.get(key)) != _server(new.get(key))):
+        raise FlowError(
+            f'Node "{old["id"]}" has credentials, so only the user can change {", ".join(changed)}.'
+        )
+
+
+def _server(value: Any) -> str:
+    """Return a URL without its path and query, and any other value as text."""
+    return re.sub(r"(?s)^([\w+.:-]*//[^/?#]+).*", r"\1", str(value or ""))
 
 
 def _targets(entry: Mapping[str, Any]) -> list[str]:
@@ -261,10 +264,15 @@ class Draft:
         """Apply an edit atomically, and return the `problems`.
 
         Raises:
-            FlowError: The edit is malformed.
+            FlowError: The edit is malformed, or changes what only a person may change.
         """
         editor = Editor(self.document, self.registry, self.privacy, self.tab)
-        self.document = editor.apply(nodes, remove)
+        edited = editor.apply(nodes, remove)
+        for old in self.base.entries():  # an earlier edit may have removed the node
+            if old["id"] in edited:
+                new = dict(edited.entry(old["id"]))
+                _refuse_exposure(old, new, self.registry.get(new["type"]))
+        self.document = edited
         return {"problems": self.describe(self.problems())}
 
     def problems(self) -> list[Problem]:
