@@ -20,6 +20,8 @@ from vgd_kernel.toolkit.net.tls import relax_x509_checks
 
 LOOPBACK = "127.0.0.1"
 
+_PROXY_HEADERS = ("forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-real-ip")
+
 ANY_ADDRESS = {"": LOOPBACK, "0.0.0.0": LOOPBACK, "::": "::1"}  # noqa: S104 - only read
 """The wildcard addresses, each with the address that reaches its listener on the same machine."""
 
@@ -80,6 +82,18 @@ def is_local_host(host: str, *, listens_on: str | None = None) -> bool:
     except ValueError:
         return name == listens_on.lower() or name.removesuffix(".").endswith(".localhost")
     return True
+
+
+def is_local_request(peer: str, headers: Mapping[str, str]) -> bool:
+    """Return whether a request began on this machine, not behind a proxy or under a rebound name.
+
+    Args:
+        peer: The client's address.
+        headers: With lowercase names.
+    """
+    if any(name in headers for name in _PROXY_HEADERS):
+        return False
+    return is_loopback(peer) and is_local_host(headers.get("host", ""))
 
 
 def is_own_origin(origin: str | None, host: str, *, any_port: bool = False) -> bool:

@@ -307,6 +307,13 @@ def test_without_a_key_other_sites_and_names_are_kept_out(offered):
         offer.token("ada")
 
 
+def test_without_a_key_a_request_that_a_proxy_forwards_is_kept_out(offered):
+    _, _, client = offered()
+    assert client.post("/tools/who").status_code == 200
+    for headers in ({"X-Forwarded-For": "192.0.2.7"}, {"Forwarded": "for=192.0.2.7"}):
+        assert client.post("/tools/who", headers=headers).status_code == 403
+
+
 def test_a_client_of_a2a_0_3_gets_its_card_final_events_and_tasks_as_notifications(offered):
     notes = queue.Queue()
 

@@ -15,8 +15,7 @@ from dataclasses import dataclass
 from vgd_kernel.features.agents.offers import OfferSettings
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.system.http import RateLimiter, is_local_host, is_own_origin
-from vgd_kernel.toolkit.net.loopback import is_loopback
+from vgd_kernel.system.http import RateLimiter, is_local_request, is_own_origin
 
 MAX_CALLERS = 10_000
 """Size of the cache of verified tokens; the oldest is evicted."""
@@ -150,7 +149,7 @@ class Gate:
     def _check_keyless(self, headers: Mapping[str, str], peer: str) -> None:
         """Reject remote machines, and web pages that reach this port by DNS rebinding."""
         host, origin = headers.get("host", ""), headers.get("origin")
-        if not self._terms.is_public and not (is_loopback(peer) and is_local_host(host)):
+        if not self._terms.is_public and not is_local_request(peer, headers):
             raise RefusalError(
                 403,
                 "This endpoint has no key, so it accepts requests only from localhost. Set a key, "

@@ -6,14 +6,11 @@ import hmac
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.system.http import RateLimiter, is_local_host, is_own_origin
+from vgd_kernel.system.http import RateLimiter, is_local_request, is_own_origin
 from vgd_kernel.toolkit.net.http import PAGE_KEY
-from vgd_kernel.toolkit.net.loopback import is_loopback
 
 WRONG_PASSWORDS_PER_MINUTE = 10
 """The limit for each client address."""
-
-_PROXY_HEADERS = ("forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-real-ip")
 
 
 class Request:
@@ -29,9 +26,7 @@ class Request:
     @property
     def is_local(self) -> bool:
         """Whether it began on this machine, and neither at a proxy nor under a rebound name."""
-        if any(name in self.headers for name in _PROXY_HEADERS):
-            return False
-        return is_loopback(self.address) and is_local_host(self.headers.get("host", ""))
+        return is_local_request(self.address, self.headers)
 
     @property
     def is_cross_site(self) -> bool:
