@@ -86,7 +86,11 @@ def _never_ran(flow: BaseFlow) -> str:
     if not ran:
         return f'The notebook builds the flow "{flow.name}" but never runs it. {advice}'
     # output() has run a part; of the rest, only the steps that write or send are missed
-    missed = [id for id in steps if id in flow and id not in ran and changes_the_outside(steps[id])]
+    missed = [
+        id
+        for id in steps
+        if id in flow and id not in ran and changes_the_outside(steps[id], steps.get)
+    ]
     if not missed:
         return ""
     names = ", ".join(f'"{entry_name(flow.entry(id))}"' for id in missed)

@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from vgd_kernel.engine.planning.compile import Plan
@@ -86,7 +87,7 @@ def plan_upstream_steps(
         entry = document.entry(id)
         if id in running or id in replayed or entry.get("d"):
             continue
-        messages = _messages_to_replay(entry, _config(plan, id), earlier.get(id))
+        messages = _messages_to_replay(entry, plan, earlier.get(id))
         if messages is None:
             running.add(id)
             pending += senders.get(id, ())
@@ -122,17 +123,19 @@ def _config(plan: Plan, id: str) -> Node | None:
 
 
 def _messages_to_replay(
-    entry: Mapping[str, Any], config: Node | None, earlier: EarlierResult | None
+    entry: Mapping[str, Any], plan: Plan, earlier: EarlierResult | None
 ) -> list[list[Message]] | None:
     """Return the messages that stand in for a node, by output, or None if it has to run."""
     if (pin := pins_of(entry)) is not None:
         return read_pin(pin)
+    config_of = partial(_config, plan)
+    config = config_of(entry["id"])
     if earlier is None or earlier.is_edited or _is_cached(config):
         return None
     name = reported_name(entry, type(config) if config else None)
     may_repeat = config is not None and is_repeatable(type(config))
     if earlier.is_stale:
-        if config is not None and not may_repeat and changes_the_outside(config):
+        if config is not None and not may_repeat and changes_the_outside(config, config_of):
             raise FlowError(
                 f'Step "{name}" has already run, and a step before it has changed since. Running '
                 f"it again could repeat a write or a request. {_RUN_AGAIN}"

@@ -1,5 +1,7 @@
 """Decides whether a node of a type can run a second time without harm."""
 
+from collections.abc import Callable
+
 from vgd_kernel.model.node import BUILTIN_MODULES, Node
 
 _RUNS_CODE = frozenset({"function", "link call"})
@@ -19,8 +21,16 @@ def is_repeatable(kind: type[Node]) -> bool:
     return only_computes(kind) or kind.is_repeatable
 
 
-def changes_the_outside(config: Node) -> bool:
-    """Return whether a node writes or sends. The user's own code counts as a calculation."""
+def changes_the_outside(config: Node, config_of: Callable[[str], Node | None]) -> bool:
+    """Return whether a node writes or sends. The user's own code counts as a calculation.
+
+    Args:
+        config_of: Finds another node of the flow by its id.
+    """
+    if "calls tools" in config.spec.roles:
+        tools = map(config_of, getattr(config, "tools", ()))
+        if any(getattr(tool, "effect", "") != "reads" for tool in tools):
+            return True
     if (writes := getattr(config, "writes", None)) is not None:
         return bool(writes())
     if config.spec.reaches in ("", "nothing"):

@@ -87,6 +87,10 @@ class A2aSend(CallingNode):
         description="The task is canceled after this time.",
     )
 
+    def writes(self) -> bool:
+        """Return True, because the remote agent may act on any message."""
+        return True
+
     def start(self, ctx: Context) -> Receive:
         agent = shared_by(ctx, self.agent, "a2a agent")
         return OpenTasks(ctx, self, agent, self.days * 86400).receive

@@ -69,6 +69,10 @@ class McpTool(CallingNode):
         schemas = [tool["inputSchema"] for tool in tools if tool["name"] == self.tool.strip()]
         return [json.dumps(_mcp.form_schema(schema)) for schema in schemas]
 
+    def writes(self) -> bool:
+        """Return True, because only a running server can say that a tool is read-only."""
+        return True
+
     def start(self, ctx: Context) -> Receive:
         """Share the tool with agents, watch for its removal, and return the handler."""
         server: _mcp.ServerTools = shared_by(ctx, self.server, "mcp server")
