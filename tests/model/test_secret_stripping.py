@@ -35,3 +35,12 @@ def test_a_value_from_a_file_gets_the_secrets_that_the_code_has_now():
     drawn = [{"url": "http://a:[secret]@new/"}, 2]
     assert with_secrets(drawn, plain, now) == [{"url": f"http://a:{SECRET}@new/"}, 2]
     assert with_secrets("[secret]", "none", "none") == "[secret]"
+
+
+@pytest.mark.parametrize(
+    ("value", "stays"),
+    [("example", True), ("EXAMPLE_API_KEY", True), ("Example-2027!", False), ("myexample7", False)],
+)
+def test_a_password_that_only_contains_example_is_no_placeholder(value, stays):
+    entry = {"id": "n", "type": "unknown", "password": value}
+    assert (value in json.dumps(without_secrets(entry, installed()))) is stays

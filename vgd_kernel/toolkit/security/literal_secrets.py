@@ -50,7 +50,8 @@ _URL_VALUE = re.compile(r"""(?:\?|[^\s&]&)[\w.%\[\]-]+=[^\s&"'`]*\0|://[^\s/:]*:
 _URL_PATH = re.compile(r"""://[^\s/"'`]+/[^\s"'`]*\0""")
 _VARIABLE = re.compile(r"\s*(?:\$\{[^}]*\}|\$\([^)]*\))\s*")
 _PLACEHOLDER = re.compile(
-    r"\[secret\]|\$\{|\$\(|\{\{|<[^>]*>|\*{3}|^x+$|\.\.\.|…|your[\s_-]|example|change[\s_-]?me|placeholder|"
+    r"\[secret\]|\$\{|\$\(|\{\{|<[^>]*>|\*{3}|^x+$|\.\.\.|…|your[\s_-]|change[\s_-]?me|placeholder|"
+    r"^example(?:[\s_-]?(?:password|secret|token|api|key))*$|"
     r"^(?:password|passwd|secret|token|api[_-]?key|apikey|test|none|null|true|false|undefined|user|"
     r"basic|bearer|digest|str|msg|flow|global|env|cred|payload)$|^msg\.|^env\.|process\.env",
     re.IGNORECASE,
