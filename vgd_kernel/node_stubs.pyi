@@ -923,7 +923,7 @@ class _SharedMethods:
     ) -> NodeRef:
         """Creates a report from the charts, tables, text and numbers that are wired into it.
 
-        Example: ``flow.gather(table, chart).report("Sales", path="sales.html")``
+        Example: ``flow.gather(table, chart).report("Sales", path="out/sales")``
         """
     def rerank(
         self, /, model: str = ..., *, count: int = 4, min_score: float = 0,

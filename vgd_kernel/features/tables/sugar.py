@@ -447,7 +447,7 @@ _METHODS = {
         example='flow.form("Sales", url="/sales", fields={"region": ["North", "South"]})',
     ),
     "report": Sugar(
-        parameters=(_ORDER,), example='flow.gather(table, chart).report("Sales", path="sales.html")'
+        parameters=(_ORDER,), example='flow.gather(table, chart).report("Sales", path="out/sales")'
     ),
 }  # fmt: skip
 
