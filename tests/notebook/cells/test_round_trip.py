@@ -11,6 +11,14 @@ START = 'from vgd_kernel import Flow\n\nflow = Flow("x")\nflow'
 FEW = ["inject", "change", "switch", "filter rows", "plot", "mqtt-broker", "python"]
 
 
+def filled(row, column):
+    """Fill in a table form's row, because the code omits empty rows and writes default names."""
+    if not isinstance(row, dict):
+        return row
+    choices = {"column": column, "columns": [column], "name": f"{column}_total"}
+    return {key: choices.get(key, value) for key, value in row.items()}
+
+
 def other_values(schema, value, definitions):
     """Yield values that a form could give a field instead."""
     if "enum" in schema:
@@ -22,7 +30,7 @@ def other_values(schema, value, definitions):
     elif isinstance(value, str):
         yield from ("7", "größe")
     elif isinstance(value, list) and value:
-        yield [*value, value[0]]
+        yield [*(filled(row, "a") for row in value), filled(value[0], "b")]
     elif item := definitions.get(schema.get("items", {}).get("$ref", "").rpartition("/")[2]):
         yield [{key: each.get("default", "") or "a" for key, each in item["properties"].items()}]
 
