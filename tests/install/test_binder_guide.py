@@ -108,7 +108,7 @@ class Binder:
         async with self.kernel(f"notebooks/{name}", notebook.metadata.kernelspec.name) as client:
             for code in (cell.source for cell in notebook.cells if cell.cell_type == "code"):
                 code = code.replace("port = 1880", f"port = {self._http_port}")
-                code = re.sub("port = 1890", lambda _: f"port = {free_port()}", code)
+                code = re.sub("port = (1890|5020)", lambda _: f"port = {free_port()}", code)
                 reply = await client.execute_interactive(
                     code, allow_stdin=False, timeout=CELL_TIMEOUT_S
                 )

@@ -37,6 +37,11 @@ KERNEL_TESTS = """
 
 BROWSER_JOB = "--tier=long e2e/test_other_extensions.py"
 
+ETCD_TEST = """
+    --tier=long
+    features/servers/test_member.py::test_a_server_that_still_believes_it_leads_is_fenced
+"""
+
 DASK_TESTS = "services/security/test_dask_roles.py integration/test_preload.py"
 """These must pass with a new release of Dask before its upper bound is raised."""
 
@@ -48,7 +53,6 @@ LOWEST = {
         services/test_lossless.py
         features/deployments/test_dashboard.py features/monitoring/test_tracing.py
         features/jobs/nodes/test_sending.py features/deployments/mesh/test_node.py
-        features/servers/test_member.py::test_a_server_that_still_believes_it_leads_is_fenced
         nodes/function/test_javascript_modules.py::test_results_are_those_of_nodejs
         features/documents/vectors/test_encoders.py
         features/documents/reading/test_completeness.py features/documents/vectors/test_store.py
@@ -59,6 +63,7 @@ LOWEST = {
         integration/test_kubernetes.py
     """,
     "gateway hub s3": "integration/test_gateway.py",
+    "guide": "integration/test_notebooks.py -k modbus",
     "rtc scheduler": """
         features/jobs/routes/test_scheduler_adapter.py
         e2e/test_collaboration.py::test_a_file_that_changes_under_live_co_editing_is_followed
@@ -134,6 +139,8 @@ def test_the_lowest_versions_work(extras, wheel, tmp_path):
     if "gateway" in extras:
         install(programs, *frozen(programs), "dask-gateway-server==2026.3.0")
     run_tests(programs, LOWEST[extras])
+    if "mesh" in extras:
+        run_tests(programs, ETCD_TEST)
 
 
 @pytest.mark.parametrize("name", EXISTING)
