@@ -46,6 +46,9 @@ TABLES = ("direct", "once", "joined")
 PER_FAULT = 120
 """Messages around one fault. Those of a history fit into the broker's queue of 1,000."""
 
+SEEDS = range(200)
+"""A third each is for a persistent session, a clean session, and `test_ledger_relayed`."""
+
 BAD_EVERY = 97
 """These messages make a node throw."""
 
@@ -284,30 +287,6 @@ class Plant:
         return sum(n not in written and n % BAD_EVERY != 0 for n in self.owed()[-PER_FAULT:])
 
 
-class RelayPlant(Plant):
-    """Both workers only dial out, so the server relays the wires. A cut breaks their uplinks."""
-
-    def __init__(self, folder, secured):
-        super().__init__(folder)
-        self.secured = secured
-
-    async def start_cluster(self, stack):
-        port = free_port()
-        address = self.cables.way_to(f"tcp://127.0.0.1:{port}").removeprefix("tcp://")
-        server = await stack.enter_async_context(
-            self.secured(workers=0, join_port=port, join_address=address)
-        )
-        await until(lambda: server.authority.address)
-        self.platform = server.platform
-        self.joins = {it: f"{server.authority.invite(it, 'worker')}@{address}" for it in SITES}
-        for site in SITES:
-            self.start(site)
-
-    def start(self, site):
-        options = f"--join={self.joins[site]}", f"--identity={site}", f"--label=site={site}"
-        self.workers[site] = self.processes.vgd("worker", "--dial-out", *options)
-
-
 class CleanPlant(Plant):
     """The edge worker has a clean session, through a proxy that records its acknowledgments."""
 
@@ -500,9 +479,9 @@ async def test_each_copy_is_written_once_in_every_placement(tmp_path, seed, site
 
 @pytest.mark.long
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("seed", range(200))
-async def test_no_message_is_lost_in_a_random_history(tmp_path, secured, seed):
-    plant = (Plant(tmp_path), CleanPlant(tmp_path), RelayPlant(tmp_path, secured))[seed % 3]
+@pytest.mark.parametrize("seed", [*SEEDS[0::3], *SEEDS[1::3]])
+async def test_no_message_is_lost_in_a_random_history(tmp_path, seed):
+    plant = (Plant, CleanPlant)[seed % 3](tmp_path)
     async with plant.running():
         await plant.play(seed, ())
         await plant.check()

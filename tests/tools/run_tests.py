@@ -42,7 +42,7 @@ ARTIFACTS = Path("tests/artifacts")
 BUDGET_S = {"unit": 7 * 60, "integration": 60 * 60, "long": 120 * 60}
 """A longer run gets a warning, but does not fail: the machine may be slow or busy."""
 
-AT_ONCE = {"unit": 8, "integration": min((os.cpu_count() or 1) + 2, 8), "long": 3}
+AT_ONCE = {"unit": 8, "integration": min((os.cpu_count() or 1) + 2, 8), "long": 4}
 """Parts that run side by side. The unit tier has so few that none waits for a free place."""
 
 POLL_S = 0.2
@@ -82,6 +82,7 @@ GROUPS = {
     "long": {
         "tests/integration/test_ledger.py": 1,
         "tests/install": 6,
+        "tests/integration/test_ledger_relayed.py": 1,
         "tests/integration": 10,
         "tests/e2e": 5,
         SHARED_PAGE: 3,
