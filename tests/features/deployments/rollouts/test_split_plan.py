@@ -59,6 +59,8 @@ def test_a_flow_is_split_behind_its_sources_wherever_they_were_moved_or_wired():
         (revision(flow(), {"A": "1"}), "the environment has changed"),
         (revision(flow(), replicas=2), "the placement has changed"),
         (revision(flow(work={"type": "join"})), 'the join node "work" is stateful'),
+        (revision(flow(work={"type": "anomaly"})), 'the anomaly node "work" is stateful'),
+        (revision(flow(work={"type": "forecast"})), 'the forecast node "work" is stateful'),
         (revision(flow(work={"type": "function", "func": "flow.get('a')"})), "specify a key"),
         (revision(flow(work={"type": "python", "code": "state['n'] = 1"})), "specify a key"),
         (revision(flow(work={"type": "websocket out"})), "only one revision can have"),

@@ -25,7 +25,9 @@ _NO_SOURCES = LISTENERS | {"comment", "link in", "tool"}
 _CONVERSING = frozenset({"ask a person", "chat in", "form", "langgraph", "offer"})
 """These nodes' open conversations live in one replica, and would be lost with the canary."""
 
-_STATEFUL = frozenset({"agent", "batch", "chat", "delay", "join", "rbe", "sort", "trigger"})
+_STATEFUL = frozenset(
+    {"agent", "anomaly", "batch", "chat", "delay", "forecast", "join", "rbe", "sort", "trigger"}
+)
 
 _OWN_CONTEXT = re.compile(r"\b(?:context|state)\s*(?:\.\s*\w|\[)")
 """Matches the use of node state in the code of a function or python node."""
