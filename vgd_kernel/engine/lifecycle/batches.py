@@ -88,7 +88,7 @@ class BatchRunner:
             if question.node in ids:
                 components.shared_state.cancel(str(question.msg.get("_msgid")))
         restarting = [id for id, node in plan.nodes.items() if id in ids and node.config]
-        change = Change(plan, frozenset(restarting), restarting, listeners=False, redelivers=False)
+        change = Change(plan, frozenset(restarting), restarting, listeners=False, resets=True)
         await deploy(components, change, self._starter, self._scheduler)
 
     async def _run_steps(

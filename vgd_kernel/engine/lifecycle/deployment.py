@@ -84,7 +84,8 @@ class Change:
         closing: See `Differences`.
         keeps_data: The stopped nodes restart with their contexts, states and held messages.
         moved: Stopped nodes that only change their engine, and so keep their contexts.
-        redelivers: In a run with custody, the stopped nodes get their unfinished messages again.
+        resets: The stopped nodes lose even what outlasts a deploy: their unfinished messages in a
+            run with custody, and their contexts in configured stores.
     """
 
     plan: Plan
@@ -94,7 +95,7 @@ class Change:
     closing: Mapping[str, int] = field(default_factory=dict)
     keeps_data: bool = False
     moved: frozenset[str] = frozenset()
-    redelivers: bool = True
+    resets: bool = False
 
 
 def plan_change(
@@ -179,17 +180,17 @@ async def deploy(
         custody.collect(stopped)
     was_heard, was_free = components.reports.routing.completes.keys(), components.order.free
     rewired = _apply_plan(components, change, scheduler)
-    if not change.redelivers:
+    if change.resets:
         custody.discard(stopped)
-        for id in stopped:
-            components.contexts.logs.pop(id, None)
+        for node in stopping:
+            components.contexts.reset_node(node.id, node.plan.container)
     starting = [nodes[id] for id in change.touched if id in nodes and nodes[id].target is None]
     starter.reshare_clones(nodes[id] for id in rewired)
     heard_anew = was_heard ^ components.reports.routing.completes.keys()
     for id in heard_anew | (was_free ^ components.order.free):
         if id in nodes:
             starter.renew(nodes[id])
-    if custody.is_on and change.redelivers and not change.keeps_data:
+    if custody.is_on and not change.resets and not change.keeps_data:
         from vgd_kernel.engine.execution.restarts import restart_loops  # slow to import
 
         restart_loops(components, {node.id for node in starting})

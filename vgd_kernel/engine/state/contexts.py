@@ -227,6 +227,12 @@ class Contexts:
             scope = self.node_scope(id, container)
             self.stores[self.default].remove(scope)
 
+    def reset_node(self, id: str, container: str) -> None:
+        """After `forget_node`, also drop a node's held items and its context in every store."""
+        self.logs.pop(id, None)
+        for store in self.stores.values():
+            store.remove(self.node_scope(id, container))
+
     def _keep_durable(self, id: str, state: Mapping[Any, Any]) -> None:
         if lasting := {
             key: value for key, value in state.items() if str(key).startswith(DURABLE_PREFIX)

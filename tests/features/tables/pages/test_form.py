@@ -16,6 +16,7 @@ from vgd_kernel.features.deployments.partitions import cut
 from vgd_kernel.features.tables.pages import form_page
 from vgd_kernel.features.tables.pages.fields import EntryError, FormField
 from vgd_kernel.model.errors import FlowError, NodeConfigError
+from vgd_kernel.services.contexts.local_files import LocalFiles
 from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = pytest.mark.asyncio
@@ -432,6 +433,24 @@ async def test_sql_has_no_default_limits_and_a_report_waits_for_a_slow_or_retrie
     ) as site:
         assert await shown(site, name="a") == "100,001 name a"
         assert "No data" not in str(site.logs("warn"))
+
+
+@pytest.mark.parametrize("store", ["memory", "file"])
+async def test_a_configured_store_keeps_flow_context_but_no_visitors_node_context(folder, store):
+    remember = f"""
+        const names = (context.get('names', '{store}') ?? '') + msg.payload.name;
+        const visits = (flow.get('visits', '{store}') ?? 0) + 1;
+        context.set('names', names, '{store}');
+        flow.set('visits', visits, '{store}');
+        return {{ payload: names + visits }};
+    """
+    files = LocalFiles(folder)
+    steps = node("remember", "function", "page", func=remember), node("page", "report")
+    stores = {"memory": None, "file": files}
+    async with serving(form("remember"), *steps, context_stores=stores) as site:
+        assert [await shown(site, name=name) for name in ("Ada", "Ben")] == ["Ada1", "Ben2"]
+        assert await files.flush()
+    await files.close()
 
 
 @pytest.mark.parametrize("link_type", ["static", "dynamic"])
