@@ -23,6 +23,7 @@ from waiting import wait_until
 from wheels import wheel as tiny_wheel
 
 from vgd_kernel.services.client import Client
+from vgd_kernel.small_install.command import _CHECK
 from vgd_kernel.small_install.trimming import remove_tests_and_sources, strip_libraries
 from vgd_kernel.small_install.wheel import small_requirements, write_small_wheel
 
@@ -144,6 +145,10 @@ def test_it_joins_a_server_and_runs_a_deployed_flow(small, server):
     server.deploy("table", [TAB, node("n", "dataframe")], ON_DEVICE)
     wait_until(lambda: "device lacks pandas. Install" in server.status("table")["reason"])
     assert size_mb(small) < LIMIT_MB
+
+
+def test_it_passes_the_installers_check(by_uv, tmp_path):
+    assert call(by_uv / "bin/python", "-c", _CHECK, cwd=tmp_path) == ""
 
 
 def test_it_serves_a_folder_and_names_what_is_missing(small, start, tmp_path):

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from functools import cache
 from html import escape
-from typing import Any, Literal, NamedTuple
-
-from markdown_it import MarkdownIt
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from vgd_kernel.features.tables.nodes._figure import COLORS
 from vgd_kernel.features.tables.nodes._warnings import summarize
 
-_MARKDOWN = MarkdownIt("commonmark", {"html": False}).enable("table").disable("image")
+if TYPE_CHECKING:
+    from markdown_it import MarkdownIt
 
 
 class Tile(NamedTuple):
@@ -44,7 +44,14 @@ class Layout(NamedTuple):
 
 def markdown(text: str) -> str:
     """Render Markdown as HTML, with raw HTML escaped and images disabled."""
-    return str(_MARKDOWN.render(text))
+    return str(_markdown_parser().render(text))
+
+
+@cache
+def _markdown_parser() -> MarkdownIt:
+    from markdown_it import MarkdownIt  # the node registry imports this module without the extra
+
+    return MarkdownIt("commonmark", {"html": False}).enable("table").disable("image")
 
 
 def view_of(tiles: Sequence[Tile], warnings: Sequence[str], layout: Layout) -> dict[str, Any]:
