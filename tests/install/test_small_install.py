@@ -186,6 +186,8 @@ def test_it_gets_a_flows_packages_and_upgrades_and_stays_small(small, server, tm
         assert size_mb(folder) < 50
     call(small / "bin/vgd", "--help", cwd=tmp_path)
     call(small / "bin/pip", "check", cwd=tmp_path)
+    zone = "import zoneinfo; print(zoneinfo.ZoneInfo('Etc/GMT-9').utcoffset(None))"
+    assert call(small / "bin/python", "-c", zone, cwd=tmp_path, PYTHONTZPATH="") == "9:00:00\n"
     (package,) = small.glob("lib/*/site-packages/vgd_kernel")
     call(small / "bin/python", "-m", "compileall", "-q", package, cwd=tmp_path)
     assert size_mb(small) < LIMIT_MB

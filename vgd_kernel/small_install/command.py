@@ -9,7 +9,11 @@ import sysconfig
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from vgd_kernel.small_install.trimming import remove_tests_and_sources, strip_libraries, zip_pip
+from vgd_kernel.small_install.trimming import (
+    remove_tests_and_sources,
+    strip_libraries,
+    zip_packages,
+)
 from vgd_kernel.small_install.wheel import write_small_wheel
 
 _MARKER = "vgd-small-install"
@@ -62,8 +66,9 @@ def _install(source: Path, folder: Path) -> None:
         _step("Installing the packages", *pip, "install", "--no-compile", "--prefer-binary", wheel)
     remove_tests_and_sources(site)
     strip_libraries(site)
-    zip_pip(site)
-    _step("Checking the installation", *python, "-c", _CHECK)
+    zip_packages(site)
+    # Bytecode without column numbers is smaller, and tracebacks still show their lines.
+    _step("Checking the installation", *python, "-X", "no_debug_ranges", "-c", _CHECK)
     sys.stdout.write(
         f"Installed. Add {programs} to your PATH, and then run `vgd serve flows.json`, or the "
         "command that `vgd ca token NAME` prints on the server.\n"

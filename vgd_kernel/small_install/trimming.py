@@ -8,9 +8,10 @@ import sysconfig
 from pathlib import Path
 
 _PACKAGES = (
-    "aiohttp", "cryptography", "dask", "distributed", "fsspec", "httptools", "installer",
-    "jsonschema", "pandas", "pip", "psutil", "referencing", "regex", "selectolax", "toolz",
-    "tornado", "zict", "zmq",
+    "aiohttp", "attr", "attrs", "cryptography", "dask", "distributed", "fsspec", "httptools",
+    "installer", "jsonschema", "msgspec", "multidict", "pandas", "partd", "pip", "psutil",
+    "pydantic_core", "referencing", "regex", "selectolax", "toolz", "tornado", "websockets", "yarl",
+    "zict", "zmq",
 )  # fmt: skip
 """The packages that are known to work without their tests and C sources."""
 
@@ -26,8 +27,8 @@ def remove_tests_and_sources(site: Path) -> None:
     runs_launchers = sysconfig.get_config_var("EXE") == ".exe"
     suffixes = _SOURCES if runs_launchers else (*_SOURCES, ".exe")
     for package in (site / name for name in _PACKAGES):
-        for pattern in ("test/", "tests/", "*/tests/", "*/*/tests/"):
-            for folder in list(package.glob(pattern)):
+        for pattern in ("benchmarks/", "test/", "**/tests/"):
+            for folder in sorted(package.glob(pattern), reverse=True):  # inner ones first
                 shutil.rmtree(folder)
         for file in list(package.rglob("*")):
             if file.suffix in suffixes:
@@ -36,14 +37,17 @@ def remove_tests_and_sources(site: Path) -> None:
     (site / "distributed/http/static/images/python.png").unlink(missing_ok=True)
 
 
-def zip_pip(site: Path) -> None:
-    """Have pip run from an archive, which takes 2 MB instead of 16."""
-    if (site / "pip").is_dir():
-        for bytecode in list(site.glob("pip/**/__pycache__")):
+def zip_packages(site: Path) -> None:
+    """Have pip and the time zones load from archives, which take 2 MB instead of 19."""
+    for name in ("pip", "tzdata"):
+        package = site / name
+        if not package.is_dir():  # an earlier run has archived it
+            continue
+        for bytecode in list(package.rglob("__pycache__")):
             shutil.rmtree(bytecode)
-        shutil.make_archive(str(site / "pip"), "zip", site, "pip")
-        (site / "pip.pth").write_text("pip.zip\n", "ascii", newline="\n")
-        shutil.rmtree(site / "pip")
+        shutil.make_archive(str(package), "zip", site, name)
+        (site / f"{name}.pth").write_text(f"{name}.zip\n", "ascii", newline="\n")
+        shutil.rmtree(package)
 
 
 def strip_libraries(site: Path) -> None:
