@@ -240,7 +240,8 @@ def formula_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 
     The formula `price * (1 - discount) * (1 + tax)` is summed over 6 million rows, by a flow that
     reads a Parquet file, by the nodes alone on a table in memory, and by polars. The sums must
-    agree. The figure is the lowest CPU time of the samples, after a run that does not count.
+    agree. The figure is the lowest CPU time of the samples, after a run that does not count. The
+    flow on floats is measured twice: in turns with polars, and in turns with the flow on decimals.
 
     Profile: On floats, removing binary rounding noise from the arithmetic takes about 30% of the
     flow's time, reading 20% and planning 20%.
