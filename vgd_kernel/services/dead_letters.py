@@ -68,11 +68,10 @@ def _exact_form(msg: Message) -> Any:
     """Return the exact form of a message; None when it has none, or too large a one."""
     if estimated_bytes(msg) > 2 * MAX_BYTES:
         return None
-    cuts: list[int] = []
     try:
         to_jsonable(msg, strict=True)
         data = typed_json.write(msg)
-        typed_json.read(data, lambda rows, of: cuts.append(rows))
+        typed_json.read(data)  # a message that cannot be decoded cannot be resent
     except Exception:  # noqa: BLE001 - foreign types may raise anything; the list says "not whole"
         return None
-    return None if cuts or len(json.dumps(data)) > MAX_BYTES else data
+    return None if len(json.dumps(data)) > MAX_BYTES else data

@@ -11,6 +11,7 @@ import io
 import math
 from collections.abc import Callable, Mapping
 from decimal import Decimal
+from functools import partial
 from pathlib import Path
 from typing import Any
 from uuid import UUID
@@ -25,8 +26,8 @@ MARK = "$python"
 """The key that holds the type name of an encoded value."""
 
 MAX_CELLS = 10_000
-"""Tables are truncated to this many cells (a year of days with 27 columns), but to at least
-`MAX_ROWS` rows. A debug node is for inspection, not for data transfer."""
+"""`exact_parts` truncates tables to this many cells (a year of days with 27 columns), but to at
+least `MAX_ROWS` rows. A debug node is for inspection, not for data transfer."""
 
 _CONTAINERS: dict[str, Callable[[Any], Any]] = {"tuple": tuple, "set": set, "frozenset": frozenset}
 _FROM_TEXT: dict[str, type[Any]] = {"Decimal": Decimal, "UUID": UUID, "Path": Path}
@@ -37,7 +38,7 @@ OnCut = Callable[[int, int], None]
 
 def exact_parts(msg: Mapping[str, Any]) -> dict[str, Any]:
     """Encode the properties that plain JSON cannot represent. ``msg`` must have no cycles."""
-    return {key: write(value) for key, value in msg.items() if not _is_plain(value)}
+    return {key: write(value, truncate=True) for key, value in msg.items() if not _is_plain(value)}
 
 
 def without_exact(body: Mapping[str, Any]) -> dict[str, Any]:
@@ -60,32 +61,36 @@ def _is_plain(value: Any) -> bool:
     return value is UNDEFINED
 
 
-def write(value: Any) -> Any:
-    """Return a value as JSON data from which `read` makes it again; secrets are left out."""
+def write(value: Any, *, truncate: bool = False) -> Any:
+    """Return a value as JSON data from which `read` makes it again; secrets are left out.
+
+    With ``truncate``, each table is limited to `MAX_CELLS`.
+    """
     if isinstance(value, str):
         return redact(value)
     if type(value) is float and not math.isfinite(value):
         return {MARK: "float", "text": repr(value)}
     if _is_plain(value) and not isinstance(value, (list, dict)):
         return None if value is UNDEFINED else value
+    inner = partial(write, truncate=truncate)
     if isinstance(value, list):
-        return [write(item) for item in value]
+        return [inner(item) for item in value]
     if isinstance(value, dict):
         items = {key: item for key, item in value.items() if item is not UNDEFINED}
         if MARK not in items and all(type(key) is str for key in items):
-            return {redact(key): write(item) for key, item in items.items()}
-        return {MARK: "dict", "items": [[write(key), write(item)] for key, item in items.items()]}
+            return {redact(key): inner(item) for key, item in items.items()}
+        return {MARK: "dict", "items": [[inner(key), inner(item)] for key, item in items.items()]}
     if type(value).__name__ in _CONTAINERS and isinstance(value, (tuple, set, frozenset)):
-        return {MARK: type(value).__name__, "items": [write(item) for item in value]}
+        return {MARK: type(value).__name__, "items": [inner(item) for item in value]}
     if isinstance(value, (bytes, bytearray, memoryview)):
         return {MARK: "bytes", "data": base64.b64encode(value).decode()}
     try:
-        return _write_other(value)
+        return _write_other(value, truncate=truncate)
     except (TypeError, ValueError):  # a kind of table or array that only its own library knows
         return to_jsonable(value)
 
 
-def _write_other(value: Any) -> Any:
+def _write_other(value: Any, *, truncate: bool) -> Any:
     home = type(value).__module__.partition(".")[0]
     if isinstance(value, (datetime.datetime, datetime.date, datetime.time)):
         kind = "Timestamp" if home == "pandas" else type(value).__name__
@@ -99,11 +104,12 @@ def _write_other(value: Any) -> Any:
             return {MARK: name, "text": redact(str(value))}
     if home == "pandas" and hasattr(value, "head"):
         columns = value.shape[1] if len(value.shape) > 1 else 1
-        head = value.head(max(MAX_ROWS, MAX_CELLS // max(1, columns)))
-        return {MARK: "table", "parts": write(take_apart(head)), "rows": len(value)}
+        head = value.head(max(MAX_ROWS, MAX_CELLS // max(1, columns))) if truncate else value
+        parts = write(take_apart(head), truncate=truncate)
+        return {MARK: "table", "parts": parts, "rows": len(value)}
     if home == "numpy":
         if value.dtype.kind in "OSTU":  # strings, which need redaction
-            items, shape = write(value.ravel().tolist()), list(value.shape)
+            items, shape = write(value.ravel().tolist(), truncate=truncate), list(value.shape)
             return {MARK: "objects", "dtype": str(value.dtype), "shape": shape, "items": items}
         import numpy
 

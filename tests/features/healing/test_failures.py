@@ -3,6 +3,8 @@
 import datetime
 from collections import deque
 
+import pandas as pd
+
 from vgd_kernel.engine.measurement.counters import NodeCounters
 from vgd_kernel.features.healing.failures import MAX_HELD, Failures
 from vgd_kernel.services import typed_json
@@ -57,3 +59,13 @@ def test_a_message_is_held_exactly_or_else_as_a_preview():
     assert typed_json.read(whole["msg"]) == msg
     assert [message["is_whole"] for message in previews] == [False] * 3
     assert len(str(previews)) < 10_000
+
+
+def test_a_table_is_held_whole_up_to_the_size_limit():
+    failures = Failures()
+    table = pd.DataFrame({"n": range(2 * typed_json.MAX_CELLS)})
+    for payload in (table, pd.DataFrame({"n": range(MAX_BYTES // 8)})):
+        failures.record("n", "n", "no", {"payload": payload}, False)
+    whole, too_large = held(failures, received=1000)
+    assert (whole["is_whole"], too_large["is_whole"]) == (True, False)
+    assert typed_json.read(whole["msg"])["payload"].equals(table)
