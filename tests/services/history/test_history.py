@@ -585,3 +585,45 @@ async def test_moving_a_value_to_the_secret_store_is_no_change_but_another_value
     store.set("moved-1", {"value": "south7"})
     with pytest.raises(RetryError, match='"call" was changed'):
         run.plan(stored, moved)
+
+
+@pytest.mark.parametrize(
+    "earlier",
+    [
+        code("tax", "import tax_rules\nreturn msg", "fail"),
+        node("tax", "pipe", "fail", code="import tax_rules\ndef handle(df):\n    return df"),
+    ],
+    ids=["python", "pipe"],
+)
+async def test_a_retry_does_not_replay_the_result_of_an_edited_module(run, tmp_path, earlier):
+    (tmp_path / "sales.csv").write_text(sales(5))
+    (tmp_path / "tax_rules.py").write_text("from tax_rates import RATE")
+    (tmp_path / "tax_rates.py").write_text("RATE = 1")
+    entries = flow(node("read", "read table", "tax", path="sales.csv"), earlier, code("fail", FAIL))
+    stored = await run(entries)
+    (tmp_path / "tax_rates.py").write_text("RATE = 1")  # saved, but not changed
+    retried = await run(entries, retry_of=stored)
+    assert states(retried)["tax"] == "reused"
+
+    (tmp_path / "tax_rates.py").write_text("RATE = 2")
+    for each in (stored, retried):
+        with pytest.raises(RetryError, match=r'tax_rates\.py has changed.*run "tax" again'):
+            run.plan(each, entries)
+
+    del stored.nodes["tax"]["modules"]  # as earlier versions stored it
+    assert run.plan(stored, entries).plan.starts == ["fail"]
+
+
+async def test_a_failed_node_can_be_fixed_in_a_module_that_an_earlier_one_imports(run, tmp_path):
+    (tmp_path / "shared_steps.py").write_text("RATE = 0")
+    entries = flow(
+        node("go", "inject", "first"),
+        code("first", "import shared_steps\nreturn msg", "divide"),
+        code("divide", "import shared_steps\nreturn {'payload': 1 / shared_steps.RATE}"),
+    )
+    stored = await run(entries)
+    (tmp_path / "shared_steps.py").write_text("RATE = 2")
+    plan = run.plan(stored, entries).plan
+    assert plan.starts == ["divide"]
+    [warning] = plan.warnings
+    assert warning.startswith('"first" does not run again, although shared_steps.py has changed.')

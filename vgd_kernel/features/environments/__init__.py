@@ -6,7 +6,8 @@ first (`services.confinement.confined_node`).
 
 - `index` resolves requirements into one of the `locks`, which is valid for every platform, and
   downloads its wheels. Only the machine that locks needs an index.
-- `bundles` reads the declaration and collects the files. `local` serves runs on this machine.
+- `bundles` reads the declaration and collects the files, which `local_files` finds. `local` serves
+  runs on this machine.
 - `transfer` sends a worker the files that it lacks, and `worker_part` receives them. A worker names
   files only by their hashes, and gets only those of the bundle.
 - `prepared` builds and opens the environment of a bundle. `wheels` installs wheels, `cache` holds
@@ -17,7 +18,7 @@ from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
     exports=(
-        "bundles", "cache", "index", "local", "locks", "prepared", "settings",
+        "bundles", "cache", "index", "local", "local_files", "locks", "prepared", "settings",
         "transfer", "uv", "wheels",
     )
 )  # fmt: skip

@@ -1,19 +1,17 @@
 """Collects a flow's declared packages and files into a bundle: a lock, and file hashes."""
 
-import glob
-import sys
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable
 from pathlib import Path
 from typing import Self
 
 import msgspec
 
 from vgd_kernel.features.environments.cache import Cache
+from vgd_kernel.features.environments.local_files import files_in, imported_files, matching_paths
 from vgd_kernel.features.environments.locks import Lock
 from vgd_kernel.features.environments.nodes.python_environment import PythonEnvironment
 from vgd_kernel.features.environments.uv import PackageError
 from vgd_kernel.system.live_files import is_side_file, open_content
-from vgd_kernel.toolkit.python.code_analysis import python_paths
 from vgd_kernel.toolkit.python.environment import Entries, declarations, python_sources
 from vgd_kernel.toolkit.runtime.path_templates import as_glob
 
@@ -73,7 +71,7 @@ def collect(
     nodes = map(PythonEnvironment.parse, declarations(entries))
     listed = [file for node in nodes for name in node.files for file in _listed(folder, name)]
     sources = (source for entry in entries for source in python_sources(entry))
-    pending, size = [*listed, *_imported(folder, sources)], 0
+    pending, size = [*listed, *imported_files(folder, sources)], 0
     files: dict[str, str] = {}
     while pending:
         file = pending.pop()
@@ -92,33 +90,15 @@ def collect(
         except OSError as error:
             raise PackageError(f"{name} cannot be included with the flow: {error}.") from None
         if file.suffix == ".py":
-            pending += _imported(folder, [data.decode("utf-8-sig", "replace")])
+            pending += imported_files(folder, [data.decode("utf-8-sig", "replace")])
     return Bundle(lock, files, bool(listed)).save(cache)
 
 
-def _matches(folder: Path, pattern: str) -> list[Path]:
-    names = glob.iglob(pattern, root_dir=folder, recursive=True)  # noqa: PTH207 - skips hidden files
-    return [folder / name for name in names if "__pycache__" not in name]
-
-
-def _files(path: Path, pattern: str = "**") -> list[Path]:
-    return list(filter(Path.is_file, [path, *_matches(path, pattern)]))
-
-
 def _listed(folder: Path, name: str) -> list[Path]:
-    paths = [folder / name] if (folder / name).exists() else _matches(folder, as_glob(name))
-    if files := [file for path in paths for file in _files(path) if not is_side_file(file)]:
+    paths = [folder / name] if (folder / name).exists() else matching_paths(folder, as_glob(name))
+    if files := [file for path in paths for file in files_in(path) if not is_side_file(file)]:
         return files
     raise PackageError(
         f"The flow's Python environment lists {name}, but {folder} has no such file. Add it, or "
         "remove it from the list."
     )
-
-
-def _imported(folder: Path, sources: Iterable[str]) -> Iterator[Path]:
-    names = {name for source in sources for name in python_paths(source).modules}
-    for name in names - sys.stdlib_module_names - {"vgd_kernel"}:
-        is_package = (folder / name / "__init__.py").is_file()
-        yield from _files(folder / f"{name}.py")
-        if (folder / name).is_dir():
-            yield from _files(folder / name, "**" if is_package else "**/*.py")

@@ -4,6 +4,7 @@ It determines, for example, whether a node is safe to run again and which files 
 """
 
 import glob
+import hashlib
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping
@@ -12,6 +13,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.features.environments.local_files import imported_files
 from vgd_kernel.features.jobs.running.cache import files_in_key
 from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX, expand
@@ -185,6 +187,20 @@ class Graph:
         config = self.config(id)
         files = config.input_files() if config and not getattr(config, "append", False) else ()
         return _stamps((each.name for each in files if each.access == "write"), folder)
+
+    def module_digests(self, id: str, folder: Path) -> dict[str, str]:
+        """Return the hash of each local module that a node imports, directly or indirectly."""
+        digests: dict[str, str] = {}
+        sources = python_sources(self.nodes[id])
+        while sources:
+            with suppress(OSError):  # if the node needs an unreadable module, its import says so
+                for file in imported_files(folder, [sources.pop()]):
+                    name = file.relative_to(folder).as_posix()
+                    if file.suffix == ".py" and name not in digests:
+                        content = file.read_bytes()
+                        digests[name] = hashlib.sha256(content).hexdigest()
+                        sources.append(content.decode("utf-8-sig", "replace"))
+        return digests
 
     def _files_read(self, id: str, folder: Path) -> Iterator[str]:
         config = self.config(id)

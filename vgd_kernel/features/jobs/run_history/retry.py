@@ -171,6 +171,12 @@ class Retry:
             plan.note += f" Not run again: {self._names(effects[:8])}."
         if files := sorted({name for id in skipped for name in self._changed_files(id)}):
             plan.warnings.append(f"Changed since, but not read again: {', '.join(files[:8])}.")
+        for id in skipped:
+            if modules := self._changed_modules(id):
+                plan.warnings.append(
+                    f"{self._name(id)} does not run again, although {min(modules)} has changed. "
+                    "If the change affects that node, start a new run."
+                )
         readers = (
             id for id in new.upstream(plan.nodes) if id in skipped and self._reads_unseen(id)
         )
@@ -243,6 +249,8 @@ class Retry:
     def _changes(self) -> dict[str, str]:
         """Return the nodes that would now behave differently, except those that run anyway."""
         changes, later = {}, set(self._new.downstream(self._broken))
+        # These hold the code that is yet to succeed, so editing them must not prevent a retry.
+        shared = {name for id in later for name in self._new.module_digests(id, self._folder)}
         for id in (
             id for id in self._new.nodes if id not in later and self._new.affects_results(id)
         ):
@@ -252,6 +260,8 @@ class Retry:
                 changes[id] = f"{self._name(id)} was changed"
             elif self._new.runs_notebook(id) and (notebooks := self._changed_files(id)):
                 changes[id] = f"{min(notebooks)} has changed"
+            elif modules := self._changed_modules(id) - shared:
+                changes[id] = f"{min(modules)} has changed"
             elif reason := self._why_outdated(id):
                 changes[id] = reason
             elif name := self._overwritten_file(id, later):
@@ -339,6 +349,14 @@ class Retry:
             return set()
         before = self._stored.nodes[id].get("files", {})
         return {name for name in {*now, *before} if now.get(name) != before.get(name)}
+
+    def _changed_modules(self, id: str) -> set[str]:
+        """Return the local modules that have changed since a finished node imported them."""
+        if not self._has_run(id):
+            return set()
+        before = self._stored.nodes[id].get("modules", {})
+        now = self._new.module_digests(id, self._folder)
+        return {name for name in before if before[name] != now.get(name)}
 
     def _reads_unseen(self, id: str) -> bool:
         """Return whether a node has read a file without a stamp: a URL, or a message's path."""

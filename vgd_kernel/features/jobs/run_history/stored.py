@@ -36,7 +36,7 @@ _MAX_PAGE_BYTES = 50_000_000
 _VALUE_NAME = re.compile(r"[0-9a-f]{24}")
 _PRIVATE = (
     "input", "outputs", "failed", "display", "files", "flow_run", "handled", "uncaught",
-    "written", "is_left_out",
+    "written", "is_left_out", "modules",
 )  # fmt: skip
 
 

@@ -137,6 +137,7 @@ class _Entry:
         self._graph = graph = Graph(flow, registry)
         self._directory = run.options.folder.directory if run.options.folder else Path.cwd()
         self._files = {id: graph.file_stamps(id, self._directory) for id in graph.nodes}
+        self._modules = {id: graph.module_digests(id, self._directory) for id in graph.nodes}
         self._notebooks = set(filter(graph.runs_notebook, graph.nodes))
         self._facts = {
             "name": run.options.name or "flow",
@@ -254,6 +255,8 @@ class _Entry:
         nodes = index["nodes"]
         for id, node in nodes.items():
             node["files"] = self._files.get(id, {})
+            if modules := self._modules.get(id):
+                node["modules"] = modules
             if is_final and (written := self._graph.written_stamps(id, self._directory)):
                 node["written"] = written
             if id in self._notebooks:
