@@ -118,3 +118,20 @@ def test_status_says_what_runs_since_when_and_whom_the_worker_heard(tmp_path, ca
     (home / "status.json").write_text(json.dumps({**report, "birth": -1}))  # its id was used again
     assert main(["worker", "status"]) == 1
     assert "edge is not running" in capsys.readouterr().out
+
+
+def test_the_service_gets_certificates_and_proxies_but_no_password(monkeypatch, capsys):
+    variables = {
+        "SSL_CERT_FILE": "/etc/plant/ca.pem",
+        "HTTPS_PROXY": "http://proxy.invalid:3128",
+        "no_proxy": "localhost",
+    }
+    for name, value in variables.items():
+        monkeypatch.setenv(name, value)
+    monkeypatch.setenv("http_proxy", "ann:hunter2@proxy.invalid:3128")
+    assert main(["worker", "install", "--user", "--print", "--join=TOKEN@hub.invalid:8790"]) == 0
+    out, err = capsys.readouterr()
+    for name, value in variables.items():
+        assert f"Environment={name}={value}\n" in out
+    assert "hunter2" not in out + err
+    assert "http_proxy is not passed to the service" in err

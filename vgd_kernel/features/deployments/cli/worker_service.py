@@ -20,6 +20,9 @@ from vgd_kernel.system.host import SUPPORTS_SYSTEMD, is_root
 _SECRET = re.compile("SECRET|TOKEN|PASSWORD|_KEY|_AUTH")
 """Names of settings that stay out of a unit, which every user of the machine can read."""
 
+_CERTIFICATES = ("SSL_CERT_FILE", "SSL_CERT_DIR", "REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS")
+_PROXIES = ("http_proxy", "https_proxy", "all_proxy", "no_proxy")
+
 
 def install(arguments: argparse.Namespace, find_cluster: Callable[[], bool]) -> int:
     """Install and start the systemd unit. ``find_cluster`` returns whether it got an identity."""
@@ -145,13 +148,21 @@ def _command(arguments: argparse.Namespace, name: str, invitation: str) -> list[
 
 
 def _variables(*, is_own: bool) -> dict[str, str]:
-    """Return this shell's settings, and the variables that locate Node.js and the state folder."""
+    """Return this shell's settings, and its variables for paths, certificates and proxies."""
     names = ("PATH", "XDG_STATE_HOME") if is_own else ("PATH",)
     variables = {}
     secrets = dict.fromkeys(secret_variables() & whole_environment().keys(), "")
     for name, value in sorted((process_environment() | secrets).items()):
+        is_proxy = name.lower() in _PROXIES
         if name in secrets or (name.startswith("VGD_") and _SECRET.search(name)):
             say(f"vgd: {name} is not passed to the service; set it in vgd.toml.", error=True)
-        elif name.startswith("VGD_") or name in names:
+        elif is_proxy and "@" in value:
+            say(
+                f"vgd: {name} is not passed to the service, because every user could read its "
+                "login. To reach the server through this proxy, set worker_proxy in the [cluster] "
+                "table of vgd.toml.",
+                error=True,
+            )
+        elif is_proxy or name.startswith("VGD_") or name in (*names, *_CERTIFICATES):
             variables[name] = value
     return variables
