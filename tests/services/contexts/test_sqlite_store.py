@@ -190,3 +190,15 @@ async def test_processes_that_write_to_the_same_file_lose_nothing(tmp_path):
         **dict.fromkeys("ab", 49),
     }
     await store.backend.close()
+
+
+async def test_a_key_that_can_no_longer_be_stored_does_not_return_with_its_old_value(tmp_path):
+    store = opened(tmp_path / "context.sqlite")
+    store.set("tab", "x", 1)
+    store.set("tab", "batch", {"count": 1})
+    await store.backend.flush()
+    store.set("tab", "batch", {"count": 2, "timer": object()})
+    await store.backend.close()
+    again = opened(tmp_path / "context.sqlite")
+    await again.backend.close()
+    assert again.values == {"tab": {"x": 1}}

@@ -142,7 +142,15 @@ class SqliteStore:
             return encode(rank) if (rank := self._order.ranks.get(key)) else None
         self.synchronize(key[1])
         values = self.values.get(key[1], {})
-        return encode_context(self.exact(*key[1:])) if key[2] in values else None
+        if key[2] not in values:
+            return None
+        try:
+            return encode_context(self.exact(*key[1:]))
+        except ValueError as error:
+            logger.error(
+                "The context store %s cannot save %r of %s: %s", self._name, key[2], key[1], error
+            )
+            return None  # otherwise a restart would restore an outdated value
 
     async def flush(self) -> bool:
         """Write what changed so far; False when it could not be written."""
