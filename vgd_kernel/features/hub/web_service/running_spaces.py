@@ -21,6 +21,7 @@ from vgd_kernel.features.hub.web_service.lost_roles import decide_stops, enforce
 from vgd_kernel.features.hub.web_service.owners import HubUser, Owners
 from vgd_kernel.features.hub.web_service.relay import Relay
 from vgd_kernel.features.hub.web_service.space_pods import SpacePod, SpacePods
+from vgd_kernel.features.jobs.model import ENDED
 from vgd_kernel.model.errors import PlatformError, VgdError
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.headless import HeadlessConfig, HeadlessServer
@@ -226,10 +227,14 @@ class RunningSpaces:
 
 
 def _has_work(place: ServerPlace) -> bool:
-    """Return whether a space has jobs or deployments; True if it does not respond."""
+    """Return whether a space has active jobs, runs or deployments; True if it is unreachable."""
     try:
         with Client(place.url, place.token) as client:
-            return any(not job["paused"] for job in client.jobs()) or bool(client.deployments())
+            jobs = client.jobs()
+            if any(not job["paused"] for job in jobs) or client.deployments():
+                return True
+            # A paused job can still be run manually, and its newest run may not be the last to end.
+            return any(run["state"] not in ENDED for job in jobs for run in client.runs(job["id"]))
     except VgdError:
         return True
 
