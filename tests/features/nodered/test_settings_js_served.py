@@ -409,3 +409,21 @@ def test_a_function_with_a_module_shares_objects_with_its_tab(tmp_path):
     with Served(tmp_path, "plant.json") as served, client(served) as http:
         served.next_line("Started flows")
         assert [http.get("/shared").json()["seen"] for _ in range(2)] == [False, True]
+
+
+def test_an_authenticate_function_does_not_lock_out_the_users_of_vgd_toml(tmp_path):
+    settings = """const ann = {username: 'ann', password: 'HASH', permissions: '*'};
+    module.exports = {httpAdminRoot: '/admin', adminAuth: {type: 'credentials', users: [ann],
+      authenticate: async (name, password) => name + password === 'ann123456' ? ann : null}};"""
+    toml = f'[[serve.admin_users]]\nusername = "eve"\npassword = "{HASH}"\n'
+    directory(tmp_path, settings, [], {"vgd.toml": toml})
+    with Served(tmp_path, "plant.json") as served, client(served) as http:
+        for name, password, status in (
+            ("ann", "123456", 200),
+            ("ann", "letmein", 401),  # only the function decides on the users of settings.js
+            ("ann", "", 401),
+            ("eve", "wrong", 401),
+            ("eve", "letmein", 200),
+        ):
+            response = http.get("/admin/flows", headers=log_in(http, name, password))
+            assert response.status_code == status, (name, password)

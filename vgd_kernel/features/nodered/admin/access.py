@@ -243,16 +243,16 @@ class Access:
         return token, lifetime
 
     async def _authenticate(self, username: str, password: str) -> dict[str, Any] | None:
-        if "authenticate" in self._functions.names:
-            return await self._functions.find("authenticate", username, password)
-        user: dict[str, Any] | None
+        user: dict[str, Any] | None = None
         if (own := self._settings.user(username)) is not None:
             user = {"password": own.password.get_secret_value(), "permissions": own.permissions}
-        else:
+        elif "authenticate" not in self._functions.names:
             user = await self._functions.find("users", username)
         hashed = (user or {}).get("password")
         matches = await asyncio.to_thread(password_matches, password, str(hashed or _DUMMY_HASH))
-        return user if matches and hashed else None
+        if matches and hashed:
+            return user
+        return await self._functions.find("authenticate", username, password)
 
     async def revoke(self, token: str) -> None:
         self._looked_up.pop(token, None)

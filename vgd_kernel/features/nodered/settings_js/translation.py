@@ -208,6 +208,9 @@ def _with_logins(js: SettingsJs, settings: Settings, skipped: list[str]) -> Sett
         auth.get(key) if auth.get(key) != CODE else None for key in ("users", "tokens", "default")
     )
     try:
+        if auth.get("type") == "credentials" and auth.get("authenticate") == CODE:
+            # As in Node-RED, only the function can log these users in.
+            users = [{**user, "password": ""} for user in as_list(users)]
         logins = {
             "admin_auth": True,
             "admin_users": [*serve.admin_users, *map(_user, as_list(users))],
