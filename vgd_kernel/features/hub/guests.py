@@ -83,14 +83,16 @@ def overreach(job: Mapping[str, Any], fields: Mapping[str, Any]) -> str:
     """Return the field by which a job edit would reach unshared items, or ""."""
     if fields.get("target", job["target"]) != job["target"]:
         return "target"
-    if _notified_flows(fields.get("notify")) - _notified_flows(job["notify"]):
+    if _restricted_receivers(fields.get("notify")) - _restricted_receivers(job["notify"]):
         return "notification"
     trigger = fields.get("trigger", job["trigger"])
     reveals = isinstance(trigger, Mapping) and trigger.get("kind") in _REVEALING
     return "trigger" if reveals and trigger != job["trigger"] else ""
 
 
-def _notified_flows(notify: Any) -> set[str]:
-    """Return the deployment nodes that a job's notifications are sent to."""
+def _restricted_receivers(notify: Any) -> set[str]:
+    """Return the receivers that a guest may not add: flows, and URLs that refer to a secret."""
     rows = (row for row in notify if isinstance(row, Mapping)) if isinstance(notify, list) else ()
-    return {to for row in rows if (to := str(row.get("to"))).startswith("flow:")}
+    receivers = (str(row.get("to")) for row in rows)
+    # Any reference counts, because an Apprise URL also resolves external ones, such as Vault's.
+    return {to for to in receivers if to.startswith("flow:") or "${" in to}

@@ -238,6 +238,11 @@ async def test_a_job_its_report_and_a_flow_are_shared_each_by_itself(
     await ask("ben", f"PATCH jobs/{job}", {"target": "salaries.flow.json"}, expect=403)
     await ask("ben", f"PATCH jobs/{job}", {"trigger": {"kind": "job", "job": other}}, expect=403)
     await ask("ben", f"PATCH jobs/{job}", {"notify": [{"to": "flow:pumps/in"}]}, expect=403)
+    of_owner = {"to": "http://127.0.0.1:1/ada?k=${secret:hook}"}
+    await ask("ada", f"PATCH jobs/{job}", {"notify": [of_owner]})
+    for to in ("http://127.0.0.1:1/ben?k=${secret:hook}", "json://127.0.0.1:1/${vault:a#b}"):
+        await ask("ben", f"PATCH jobs/{job}", {"notify": [{"to": to}]}, expect=403)
+    await ask("ben", f"PATCH jobs/{job}", {"notify": [of_owner, {"to": "http://127.0.0.1:1/ben"}]})
     await ask("ben", "GET jobs/form?target=salaries.flow.json", expect=403)
     await ask("ben", "GET flows/weekly.flow.json", expect=403)
     # 4. A flow to edit.
