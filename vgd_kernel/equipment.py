@@ -153,13 +153,18 @@ def _sidecars(settings: Settings) -> Sidecars:
         flows.code_memory_mib,
         nodejs.node_silence_s,
         palette_folder(settings),
+        settings.sandbox.sandbox_least_level,
     )
 
 
 def _sandboxes(settings: Settings) -> Sandboxes:
     from vgd_kernel.services.confinement.service import ForkedSandboxes
 
-    service = ForkedSandboxes(whole_environment(), bubblewrap=settings.sandbox.sandbox_bubblewrap)
+    service = ForkedSandboxes(
+        whole_environment(),
+        bubblewrap=settings.sandbox.sandbox_bubblewrap,
+        least_level=settings.sandbox.sandbox_least_level,
+    )
     service.current_variables = whole_environment
     return service
 

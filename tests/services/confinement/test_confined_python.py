@@ -13,9 +13,11 @@ import pandas as pd
 import pytest
 
 from vgd_kernel.engine import RunOptions, start
+from vgd_kernel.equipment import make_services
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.errors import ExpressionError, FlowInvalidError
 from vgd_kernel.services.confinement.service import ForkedSandboxes
+from vgd_kernel.settings import Settings
 from vgd_kernel.toolkit.security.confinement import CodeError, Policy, SandboxError, Sandboxes
 from vgd_kernel.toolkit.telemetry.events import LogRecord, StatusChanged
 
@@ -39,9 +41,10 @@ def document(*entries):
 
 
 @asynccontextmanager
-async def running(*entries, policy=None) -> AsyncIterator[SimpleNamespace]:
+async def running(*entries, policy=None, machine=()) -> AsyncIterator[SimpleNamespace]:
     seen = SimpleNamespace(out=[], caught=[], events=[])
     services = {Sandboxes: ForkedSandboxes(VARIABLES, bubblewrap=False), Policy: policy or Policy()}
+    services.update(machine)
     options = RunOptions(services=services, environment=VARIABLES, observer=seen.events.append)
     run = seen.run = await start(document(*entries), installed(), options)
     run.tap("out", seen.out.append)
@@ -187,6 +190,26 @@ async def test_code_does_not_start_below_the_lowest_level() -> None:
         assert await flow.send(1, 2) == []
     assert [msg["error"]["code"] for msg in flow.caught] == ["sandbox-refused"] * 2
     assert "bubblewrap: it is disabled" in flow.caught[0]["error"]["message"]
+
+
+@pytest.mark.parametrize("scope", ["flow", "nodes"])
+async def test_the_minimum_level_of_the_settings_applies_to_a_flows_own_sandbox(scope) -> None:
+    sandbox = {"sandbox_least_level": "namespaces", "sandbox_bubblewrap": False}
+    machine = make_services(Settings().with_values({"sandbox": sandbox}))
+    box = {**SANDBOX, "scope": scope}
+    selected = "box" if scope == "nodes" else ""
+    async with running(box, python("return msg", sandbox=selected), machine=machine) as flow:
+        assert await flow.send(1) == []
+    assert flow.caught[0]["error"]["code"] == "sandbox-refused"
+
+    script = {"id": "code", "type": "function", "func": "for (;;) return msg;", "sandbox": selected}
+    with pytest.raises(FlowInvalidError, match="at least namespaces"):
+        await start(document(box, script), installed(), RunOptions(services=machine, strict=True))
+
+    worker = machine[Sandboxes].open(Policy(), list)
+    with pytest.raises(SandboxError, match="at least namespaces"):
+        await worker.call(len)
+    await worker.close()
 
 
 async def test_a_service_keeps_a_thing_in_a_worker_until_it_closes_it() -> None:

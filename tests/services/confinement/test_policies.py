@@ -38,6 +38,13 @@ def test_the_file_of_a_space_or_job_cannot_loosen_the_policy(tmp_path) -> None:
     assert space.policy("deployments") == job.policy("jobs") == Policy(confined=True)
 
 
+def test_spaces_and_jobs_get_the_minimum_level_where_no_sandbox_is_required(tmp_path) -> None:
+    hub = read_settings(tmp_path, {"VGD_SANDBOX_LEAST_LEVEL": "kernel"}).sandbox
+    space = read_settings(tmp_path, hub.for_spaces()).sandbox
+    job = read_settings(tmp_path, space.for_jobs()).sandbox
+    assert (job.sandbox_least_level, job.policy("jobs")) == ("kernel", TRUSTED)
+
+
 def test_the_policy_of_the_platform_goes_along_and_a_flow_can_only_tighten_it() -> None:
     platform = Policy(confined=True, network=("*.example.org",), time_s=5, nodes=("mqtt*",))
     own = {"id": "sandbox-platform", "type": "sandbox", "time_s": 60, "cpu_s": 1, "nodes": "*",

@@ -121,12 +121,18 @@ class SandboxSettings(BaseModel):
 
     def for_jobs(self) -> dict[str, str]:
         """Return variables that enforce these settings in a job, overriding its settings file."""
-        return self._variables(self.confine) if self.policy("jobs").confined else {}
+        return self._variables(self.confine) if self.policy("jobs").confined else self._level()
 
     def for_spaces(self) -> dict[str, str]:
         """Return variables that enforce these settings in a space, overriding its settings file."""
         more = ",deployments,jobs" if self.policy("spaces").confined else ""
-        return self._variables(self.confine + more) if listed(self.confine) else {}
+        return self._variables(self.confine + more) if listed(self.confine) else self._level()
+
+    def _level(self) -> dict[str, str]:
+        """Return the variable for the minimum level, which also applies to optional sandboxes."""
+        if self.sandbox_least_level == TRUSTED.least_level:
+            return {}
+        return {"VGD_SANDBOX_LEAST_LEVEL": self.sandbox_least_level}
 
     def _variables(self, confine: str) -> dict[str, str]:
         values = self.model_dump() | {"confine": confine}

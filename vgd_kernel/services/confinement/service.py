@@ -24,7 +24,7 @@ from vgd_kernel.system.host import CAN_FORK
 from vgd_kernel.toolkit.python.environment import installation_of
 from vgd_kernel.toolkit.python.table_functions import TableCall
 from vgd_kernel.toolkit.runtime.platform_context import platform
-from vgd_kernel.toolkit.security.confinement import NodeCode, Policy
+from vgd_kernel.toolkit.security.confinement import Level, NodeCode, Policy
 
 TABLES = ("numpy", "numpy.random", "pandas", "pyarrow")
 """Imported by a second zygote, whose workers run the code that names one of them."""
@@ -66,8 +66,14 @@ class ForkedSandboxes:
     """Implements `vgd_kernel.toolkit.security.confinement.Sandboxes`."""
 
     def __init__(
-        self, variables: Mapping[str, str] | None = None, *, bubblewrap: bool = True
+        self,
+        variables: Mapping[str, str] | None = None,
+        *,
+        bubblewrap: bool = True,
+        least_level: Level = "process",
     ) -> None:
+        """``least_level`` is the machine's minimum, which applies whatever a policy asks for."""
+        self._least_level = least_level
         self._variables = variables or {}
         self._bubblewrap = bubblewrap
         self.current_variables: Callable[[], Mapping[str, str]] = lambda: self._variables
@@ -85,6 +91,7 @@ class ForkedSandboxes:
     def _node(
         self, ctx: Context, policy: Policy, code: NodeCode, *, has_tables: bool
     ) -> ConfinedNode:
+        policy = policy.at_least(self._least_level)
         visible = policy.visible(self._variables)
         hidden = {name: value for name, value in self._variables.items() if name not in visible}
         turns = self._turns.setdefault(platform(ctx).run_id, ContextLock())
@@ -115,6 +122,7 @@ class ForkedSandboxes:
         readable: Sequence[Any] = (),
         writable: Sequence[Any] = (),
     ) -> ServiceWorker:
+        policy = policy.at_least(self._least_level)
         view = View(tuple(modules), _absolute(readable), _absolute(writable))
         return ServiceWorker(
             self._zygote(policy, view), replace(policy, confined=True), make, arguments

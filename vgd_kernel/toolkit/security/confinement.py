@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from fnmatch import fnmatchcase
 from typing import Any, Literal, Protocol, get_args, runtime_checkable
 
@@ -142,6 +142,10 @@ class Policy:
             for name, value in variables.items()
             if not self.confined or any(_covers(rule, name) for rule in rules)
         }
+
+    def at_least(self, level: Level) -> Policy:
+        """Return this policy with a minimum level that is not below ``level``."""
+        return replace(self, least_level=max(self.least_level, level, key=LEVELS.index))
 
     def stricter(self, other: Policy) -> Policy:
         """Return the policy that allows only what both allow."""

@@ -20,7 +20,7 @@ from vgd_kernel.services.nodejs.functions.sidecar import FunctionSidecar
 from vgd_kernel.services.nodejs.process import SCRIPTS, Launch
 from vgd_kernel.system.host import CAN_FORK, HAS_KERNEL_SANDBOX, whole_environment
 from vgd_kernel.toolkit.js.sidecar import ConfinedSidecar, Sidecar, SidecarListener
-from vgd_kernel.toolkit.security.confinement import Policy
+from vgd_kernel.toolkit.security.confinement import Level, Policy
 
 _HERE = Path(__file__).parent
 
@@ -37,6 +37,7 @@ class FunctionSidecarFactory:
         may_use_network: Whether code may open connections and ports.
         memory_mib: The heap size; including buffers, the process may use twice as much.
         palette: The palette manager's folder, for packages that are not next to the flows.
+        least_level: The machine's minimum sandbox level, which applies whatever a policy asks for.
     """
 
     node: str = ""
@@ -44,6 +45,7 @@ class FunctionSidecarFactory:
     memory_mib: int = 1024
     silence_s: float = 10.0
     palette: Path | None = None
+    least_level: Level = "process"
 
     def check(self, *, restricted: bool = True) -> None:
         """Raise an error unless a suitable Node.js is installed."""
@@ -89,6 +91,7 @@ class FunctionSidecarFactory:
         needs_nodejs: bool,
     ) -> ConfinedSidecar:
         folder = Path(limits.module_folder).absolute()
+        policy = policy.at_least(self.least_level)
         if not self.may_use_network:
             policy = replace(policy, network=())
         readable = map(str, self._code_folders(folder) if needs_nodejs else ())
