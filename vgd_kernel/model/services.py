@@ -298,6 +298,7 @@ class FlowLimits:
             parents. Defaults to the working directory.
         code_folder: The working directory of function nodes with modules. Defaults to the
             process's.
+        code_network: Whether JavaScript function nodes may open connections and ports.
     """
 
     kept_messages: int = 0
@@ -305,6 +306,12 @@ class FlowLimits:
     code_files: bool = True
     module_folder: str = ""
     code_folder: str = ""
+    code_network: bool = True
+
+    @property
+    def restricts_code(self) -> bool:
+        """Whether function nodes have restrictions, which Node-RED's runtime cannot enforce."""
+        return not (self.code_files and self.code_network)
 
     def has_room(self, count: int) -> bool:
         """Return whether a node may buffer this many messages."""

@@ -61,6 +61,16 @@ async def test_what_shares_with_an_island_joins_it_and_what_is_promised_stays(pa
     assert demanded.reasons["alone"] == "Why."
 
 
+async def test_code_network_applies_to_a_function_beside_a_community_node(palette, monkeypatch):
+    settings = palette.settings.with_values({"flows": {"code_network": False}})
+    monkeypatch.setattr(palette, "settings", settings)
+    code = "net.createServer().listen(0, '127.0.0.1').close()"
+    listens = function("listens", code, "out", libs=[{"var": "net", "module": "net"}])
+    async with palette.run([guest("go", "listens"), listens]) as flow:
+        (msg,) = await flow.ask("go")
+    assert "code_network" in msg["error"]["message"]
+
+
 async def test_a_step_in_python_waits_for_branches_in_node_red(palette):
     late = "setTimeout(() => node.send({...msg, late: true}), 100); return null"
     entries = [

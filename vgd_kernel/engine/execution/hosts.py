@@ -111,7 +111,7 @@ class Hosts:
                 keeps_state=self._components.shared_state.persister is not None,
                 is_deployed=self._components.custody.is_available,
                 has_folder=self.folder() is not NO_FOLDER,
-                guards_code=not self._services.get(FlowLimits, FlowLimits()).code_files,
+                guards_code=self._services.get(FlowLimits, FlowLimits()).restricts_code,
                 has_virtual_time=not isinstance(self._components.clock, LoopClock),
                 in_python=frozenset(holding - hosted),
                 in_node_red=frozenset(stateful),

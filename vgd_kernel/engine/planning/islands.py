@@ -72,7 +72,7 @@ class Guarantees:
         keeps_state: Their held messages outlive the run.
         is_deployed: MQTT is acknowledged after checkpoints, and requests have circuit breakers.
         has_folder: Their paths are resolved through a `FlowFolder`.
-        guards_code: Functions may not access files.
+        guards_code: Functions may not access files, or may not use the network.
         has_virtual_time: Timers follow the clock of a test.
         in_python: Nodes that hold messages in Python during a deploy, and so stay there.
         in_node_red: Nodes whose state is in Node-RED, which keeps their tabs there.

@@ -16,7 +16,7 @@ def services(settings: Settings) -> dict[type, object]:
 def _obstacle(settings: Settings) -> str:
     from vgd_kernel.features.community.installed import installation  # few flows need it
 
-    if not (settings.flows.code_files and settings.flows.code_network):
+    if settings.flows.limits().restricts_code:
         return "Node-RED's runtime is not used while code_files or code_network is off."
     if installation(settings).is_ready():
         return ""

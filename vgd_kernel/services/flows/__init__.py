@@ -33,5 +33,8 @@ class FlowSettings(BaseModel):
         """Return the settings as nodes ask for them."""
         folder = self.file_working_directory
         return FlowLimits(
-            self.node_message_buffer_max_length, str(folder) if folder else "", self.code_files
+            self.node_message_buffer_max_length,
+            str(folder) if folder else "",
+            self.code_files,
+            code_network=self.code_network,
         )
