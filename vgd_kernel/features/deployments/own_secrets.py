@@ -3,23 +3,37 @@
 from __future__ import annotations
 
 import contextlib
+from http import HTTPStatus
 from pathlib import Path
 
-from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.errors import ServerError, VgdError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.base_client import BaseClient
 from vgd_kernel.services.secrets import SecretStore
-from vgd_kernel.services.secrets.intake import EXACT, has_moved_mark, has_moved_secrets, place_of
+from vgd_kernel.services.secrets.intake import (
+    EXACT,
+    VALUE,
+    has_moved_mark,
+    has_moved_secrets,
+    place_of,
+)
 from vgd_kernel.services.secrets.secret_store import flow_in
 from vgd_kernel.settings import read_settings, secrets_folder
-from vgd_kernel.toolkit.security.literal_secrets import references_in, with_values
+from vgd_kernel.toolkit.security.literal_secrets import (
+    references_in,
+    replace_literals,
+    replace_references,
+    with_values,
+)
+from vgd_kernel.toolkit.security.redaction import REDACTED
 
 
 def with_own_secrets(server: BaseClient, entries: list[Entry]) -> list[Entry]:
     """Return a flow with those of its former literal secrets that a server lacks.
 
-    The server moves them into its own store. Secrets that were typed into a form stay here.
+    The server moves them into its own store. One that it would not recognize, as in code, remains
+    a reference and is stored there under its name. Secrets that were typed into a form stay here.
     """
     if not (moved := [entry for entry in entries if has_moved_secrets(entry)]):
         return entries
@@ -33,7 +47,36 @@ def with_own_secrets(server: BaseClient, entries: list[Entry]) -> list[Entry]:
         for e in entries
     ]
     exact = [place for place, own in store.used_by(moved).items() if EXACT in own]
-    return [with_values(e, installed().get(e["type"]), values.get, exact) for e in entries]
+    inlined = {}
+    for name, value in values.items():
+        if value is None:
+            continue
+        if all(_is_moved_again(entry, {name: value}, exact) for entry in moved):
+            inlined[name] = value
+        else:
+            _store_if_allowed(server, name, {VALUE: value, EXACT: "1" if name in exact else ""})
+    return [with_values(e, installed().get(e["type"]), inlined.get, exact) for e in entries]
+
+
+def _is_moved_again(entry: Entry, values: dict[str, str], exact: list[str]) -> bool:
+    """Return whether a server would move all of these values out of an entry that has them."""
+    kind = installed().get(entry["type"])
+
+    def masked(fields: Entry) -> object:
+        without_literals = replace_literals(fields, kind, lambda *_: REDACTED)
+        return replace_references(without_literals, lambda _: REDACTED)
+
+    return masked(with_values(entry, kind, values.get, exact)) == masked(entry)
+
+
+def _store_if_allowed(server: BaseClient, name: str, values: dict[str, str]) -> None:
+    """Store a secret unless the server has it. For a guest, the server reports it as missing."""
+    try:
+        if name not in {each["node"] for each in server.secrets()}:
+            server.set_secrets(name, values)
+    except ServerError as error:
+        if error.status != HTTPStatus.FORBIDDEN:
+            raise
 
 
 def send_own_secrets(server: BaseClient, file: Path) -> None:

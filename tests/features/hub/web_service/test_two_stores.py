@@ -114,4 +114,28 @@ async def test_a_node_with_secrets_from_both_stores_is_deployed(space):
     node = {"id": "n", "type": "http request", "url": "${secret:there}/${secret:here}"}
     with Client(space.url, "token") as client:
         (sent,) = await asyncio.to_thread(with_own_secrets, client, [node])
-    assert sent["url"] == "${secret:there}/south"
+    assert sent == node
+    assert space.inject([sent])[0]["url"] == "north/south"
+
+
+@pytest.mark.parametrize("may_store", [True, False])
+async def test_a_secret_in_code_stays_a_reference(space, tmp_path, may_store):
+    if not may_store:
+        (tmp_path / "refuses").touch()
+    secret_store(installed()).set("word", {"value": "it's south"})
+    node = {"id": "n", "type": "python", "code": "return {'payload': '${secret:word}'}"}
+    with Client(space.url, "token") as client:
+        assert await asyncio.to_thread(with_own_secrets, client, [node]) == [node]
+    assert space.get("word") == ("it's south" if may_store else None)
+    assert bool(space.missing([node])) is not may_store
+
+
+async def test_a_changed_password_arrives_with_the_next_deployment(space):
+    node = {"id": "n", "type": "http request", "url": "http://ada:${secret:word}@plant"}
+    for password in ("north", "south"):
+        secret_store(installed()).set("word", {"value": password})
+        with Client(space.url, "token") as client:
+            sent = await asyncio.to_thread(with_own_secrets, client, [node])
+        revision = space.extract(sent, "pump")
+        assert password not in str(revision)
+        assert space.inject(revision)[0]["url"] == f"http://ada:{password}@plant"
