@@ -54,6 +54,7 @@ class PythonEnvironment(Node):
     @field_validator("files")
     @classmethod
     def _check_files(cls, names: list[str]) -> list[str]:
+        names = [name.strip() for name in names if name.strip()]
         for name in names:
             path = PureWindowsPath(name)
             if path.anchor or "\0" in name or any(part.startswith(".") for part in path.parts):
@@ -61,7 +62,7 @@ class PythonEnvironment(Node):
                     f"paths in the flow's folder, such as data/rates.csv, but {name!r} is hidden "
                     "or outside it"
                 )
-        return [name.strip() for name in names if name.strip()]
+        return names
 
     def start(self, ctx: Context) -> None:
         """Fail if the environment could not be built."""
