@@ -5,7 +5,8 @@ import subprocess
 import pytest
 from ports import free_port
 
-from vgd_kernel.nodes.network._mqtt_broker import address
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.nodes.network._mqtt_broker import address, options_of
 from vgd_kernel.testing.nodered.fixtures import Broker
 
 
@@ -13,6 +14,15 @@ from vgd_kernel.testing.nodered.fixtures import Broker
 @pytest.mark.parametrize("login", ["ada:p%40ss@", "ada:p@s#s?@", "token@", ""])
 def test_the_logged_address_has_no_login(field, login):
     assert address({field: f"wss://{login}plant:8884/a@b"}) == "wss://plant:8884/a@b"
+
+
+@pytest.mark.parametrize(
+    "start", ["mqtt://ada:pa/ss", "mqtt://ada:12/ss", "mqtt://ada:p@s/s", "wss://ada:pa/ss"]
+)
+def test_a_password_with_a_slash_is_refused_before_it_is_logged(start):
+    with pytest.raises(FlowError, match="password as %2F") as refusal:
+        options_of({"broker": f"{start}@plant:1883"}, None)
+    assert "ada" not in str(refusal.value)
 
 
 @pytest.mark.needs("mosquitto")

@@ -510,6 +510,8 @@ def options_of(values: Mapping[str, Any], ctx: Context) -> MqttOptions:
     parts = urlsplit(url)
     version = version_of(values)
     is_socket = parts.scheme in ("ws", "wss")
+    if "@" in url and not is_socket:  # only a WebSocket has a path, so this is part of a login
+        raise FlowError("The broker's URL has a / before its @. Write a / in a password as %2F.")
     if is_socket and user:  # a proxy in front of the broker may check the login too
         url = url.replace("://", f"://{quote(user, safe='')}:{quote(password, safe='')}@", 1)
     name = str(values.get("clientid") or "")
