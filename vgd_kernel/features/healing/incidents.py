@@ -6,6 +6,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any, Literal, NamedTuple, Self, get_args
 
+from vgd_kernel.model.rights import AUTOMATIC_USER
+
 Json = dict[str, Any]
 
 Kind = Literal[
@@ -25,7 +27,7 @@ State = Literal[
 ]
 Outcome = Literal["", "helped", "no_help", "unknown"]
 
-LOOP = "healing"
+LOOP = AUTOMATIC_USER
 """The user name for actions that the platform took automatically."""
 
 LOSSES_SHOWN = 5
