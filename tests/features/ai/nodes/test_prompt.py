@@ -34,3 +34,9 @@ def test_a_missing_value_is_named(play):
 def test_an_open_section_is_a_finding(play):
     with pytest.raises(NodeConfigError, match="Unclosed section"):
         play("prompt", {"template": "{{#payload}}"})
+
+
+def test_a_message_property_with_the_name_of_a_column_gives_a_single_prompt(play):
+    msg = {"topic": "pets", "payload": [{"topic": "cats"}, {"topic": "dogs"}]}
+    [[sent]] = play("prompt", {"template": "Write about {{topic}}"}, msg).outputs
+    assert sent["payload"] == "Write about pets"
