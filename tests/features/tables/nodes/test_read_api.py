@@ -75,6 +75,7 @@ def test_objects_are_flattened_and_only_iso_times_are_converted(api):
         ("/next", {"since": "updated"}, 'Did you mean "updated_at"'),
         ("/next", {"since_param": "since"}, "Choose the watermark column"),
         ("/next?day={date}", {"since": "id"}, "Use only one"),
+        ("/next", {"since": "id", "headers": {"X-Day": "{date}"}}, "Use only one"),
     ],
 )
 def test_settings_that_would_lose_records_are_errors(api, path, fields, error):

@@ -180,7 +180,7 @@ class ReadApi(NodeWithCredentials):
             raise ValueError("nextPath: Enter the path of the next URL, such as links.next.")
         if (self.since_param or self.since_start) and not self.since:
             raise ValueError("since: Choose the watermark column, such as updated_at.")
-        if self.since and DATE.search(f"{self.url} {self.body} {self.params}"):
+        if self.since and DATE.search(f"{self.url} {self.body} {self.params} {self.headers}"):
             raise ValueError(
                 "since: A watermark and {date} both select the records of a run. Use only one."
             )
