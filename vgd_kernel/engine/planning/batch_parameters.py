@@ -34,10 +34,14 @@ def with_parameters(plan: Plan, steps: Collection[str], batch: Batch) -> Plan:
     # a field that changes with the free text depends on it, even by way of other variables
     other_texts = dict.fromkeys(batch.free_text, secrets.token_hex())
     with_other_texts = plan.environment.with_parameters(field_values | other_texts)
+    empty_references = [f"${{{name}}}" for name, it in batch.parameters.items() if it is None]
     nodes = dict(plan.nodes)
     for id in steps:
         if nodes[id].config is not None:
-            raw = plan.flow.nodes[id]
+            raw = dict(plan.flow.nodes[id])
+            # in a filter's list of values, an empty string would select the empty cells
+            for field in raw.keys() & getattr(nodes[id].config, "free_text_fields", ()):
+                raw[field] = _without_items(raw[field], empty_references)
             entry = for_fields.substituted(raw)
             _check_free_text(nodes[id], entry, with_other_texts.substituted(raw))
             entry = {**entry, **_filled_texts(nodes[id], raw, field_values)}
@@ -53,6 +57,15 @@ def without_parameters(plan: Plan, steps: Collection[str]) -> Plan:
             entry = plan.environment.substituted(plan.flow.nodes[id])
             nodes[id] = _reconfigured(nodes[id], entry, plan.environment)
     return replace(plan, nodes=nodes)
+
+
+def _without_items(value: Any, items: list[str]) -> Any:
+    """Return a field's value with these items removed from all its lists."""
+    if isinstance(value, dict):
+        return {key: _without_items(each, items) for key, each in value.items()}
+    if isinstance(value, list):
+        return [_without_items(each, items) for each in value if each not in items]
+    return value
 
 
 def _check_free_text(node: NodePlan, entry: Entry, with_other_texts: Entry) -> None:

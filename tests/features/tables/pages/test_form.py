@@ -505,3 +505,57 @@ async def test_a_choice_names_a_column_and_titles_show_the_entries():
             assert (report["title"], texts(report)) == ("For ${by}", [f"Orders by {column}"])
             assert report["rows"][0]["tiles"][0]["figure"]["data"][0]["x"] == groups
         assert view["entries"] == ["Orders: o.csv", "By: item", "Name: ${by}"]
+
+
+@pytest.mark.parametrize(
+    ("test", "values", "amounts"),
+    [
+        ("in", ["${name}"], [1, 2, 7]),
+        ("not in", ["${name}"], [1, 2, 7]),
+        ("in", ["${name}", "South"], [2]),
+        ("in", ["${name}", ""], [7]),
+    ],
+)
+async def test_an_empty_optional_field_is_left_out_of_a_list(folder, sales, test, values, amounts):
+    (folder / "sales.csv").write_text("region,amount\nNorth,1\nSouth,2\n,7\n")
+    rule = {"column": "region", "test": test, "values": values}
+    async with serving(
+        form("read", fields=[NAME | {"required": False}]),
+        sales,
+        node("step", "filter rows", "out", rules=[rule]),
+        node("out", "write table", path="out.csv"),
+    ) as site:
+        await submit(site)
+        assert list(pd.read_csv("out.csv")["amount"]) == amounts
+        await submit(site, name="North")
+        assert (1 in list(pd.read_csv("out.csv")["amount"])) == (test == "in")
+
+
+async def test_tables_with_the_same_file_name_are_separate_downloads(sales):
+    async with serving(
+        form("read"),
+        sales,
+        node("step", "write table", "again", path="all/out.csv"),
+        node("again", "write table", "filter", path="./all/out.csv"),
+        node("filter", "filter rows", "large", mode="expression", expression="amount > 9"),
+        node("large", "write table", path="large/out.csv"),
+    ) as site:
+        browser = await send(site, name="a")
+        names = (await result(browser))["downloads"]
+        lines = {name: (await download(browser, name)).count(b"\n") for name in names}
+    assert lines == {"out.csv": 4, "out (2).csv": 2}
+
+
+@pytest.mark.parametrize("paths", [("a/sales", "b/sales"), ("", "")])
+async def test_reports_with_the_same_file_name_are_separate_downloads(sales, paths):
+    async with serving(
+        form("read"),
+        sales,
+        node("step", "change", "a", "b", rules=[]),
+        node("a", "report", title="Sales", text="For Ada", path=paths[0]),
+        node("b", "report", title="Sales", text="For Ben", path=paths[1]),
+    ) as site:
+        browser = await send(site, name="a")
+        names = (await result(browser))["downloads"]
+        assert set(names) == {"sales.report.html", "sales (2).report.html"}
+        assert {b"For Ada" in await download(browser, name) for name in names} == {True, False}

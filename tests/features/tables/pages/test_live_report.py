@@ -218,3 +218,12 @@ async def test_a_chart_of_plain_numbers_has_the_name_and_unit_of_their_node():
         view = await (await site.visit()).view(texts)
         assert texts(view) == ["Humidity"]
         assert view["rows"][0]["tiles"][0]["figure"]["layout"]["yaxis"]["title"] == {"text": "%"}
+
+
+async def test_the_file_masks_secrets_as_the_page_does(folder):
+    async with serving(OVEN, report(path="line", credentials={"password": PASSWORD})) as site:
+        site.run.send("oven", {"payload": f"It is {PASSWORD}"})
+        await site.run.idle()
+    html = (folder / "line.report.html").read_text()
+    assert "It is [secret]" in html
+    assert PASSWORD not in html

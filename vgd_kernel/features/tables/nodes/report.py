@@ -292,7 +292,8 @@ class SectionCollector:
             self._older, self._fresh, self._steps = older | fresh, {}, {}
             order = {id: at for at, (id, _) in enumerate(senders)}
             parts = sorted(self._older.values(), key=lambda part: order.get(part.sender, 0))
-            if submission := submission_of(ctx):
+            submission = submission_of(ctx)
+            if submission or self._node.url:
                 parts = [part.redacted() for part in parts]
             try:
                 view, html = await asyncio.to_thread(
@@ -331,7 +332,10 @@ class SectionCollector:
             else:
                 own = Path(_slug(node.heading) + suffix)
             places = [own] if node.path.strip() or folder is None else []
-            places += [folder / own.name] if folder is not None else []
+            if submission:
+                places.append(submission.download_path(own.name, self._ctx.id))
+            elif folder is not None:
+                places.append(folder / own.name)
             for place in places:
                 try:
                     with self._publishing.replacing(place) as path:

@@ -323,9 +323,9 @@ class WriteTable(TableFileNode):
                         store, msg, locate(name), once
                     )
                 if (submission := submission_of(ctx)) and not (self.append or self.partition_by):
-                    await asyncio.to_thread(
-                        store_download, msg, submission.folder / Path(name).name
-                    )
+                    source = str(Path(locate(name)))
+                    download = submission.download_path(Path(name).name, source)
+                    await asyncio.to_thread(store_download, msg, download)
             except FlowError as error:
                 ctx.status("red", "ring", error.seen[:80])
                 raise

@@ -32,11 +32,27 @@ class Submission:
         self.warnings: list[str] = []
         self.reports: dict[str, dict[str, Any]] = {}
         self.downloads: dict[str, Path] = {}
+        self._download_sources: dict[str, str] = {}
         self._directory = TemporaryDirectory(prefix="vgd-form-", ignore_cleanup_errors=True)
         self.folder = Path(self._directory.name)
         self.token = secrets.token_urlsafe(24)
         self._progress: tuple[str, float | None] = ("Waiting to start…", None)
         self.broadcast = Broadcast({"state": "running", "text": self._progress[0]})
+
+    def download_path(self, name: str, source: str) -> Path:
+        """Reserve a file in the folder, with a number if another source has the name.
+
+        Any thread may call it.
+
+        Args:
+            source: Identifies the original, such as by its path. It always gets the same file.
+        """
+        stem, dot, suffixes = name.partition(".")
+        number = 1
+        while self._download_sources.setdefault(name, source) != source:
+            number += 1
+            name = f"{stem} ({number}){dot}{suffixes}"
+        return self.folder / name
 
     def show_progress(self, text: str, fraction: float | None = None) -> None:
         if (text, fraction) != self._progress:
