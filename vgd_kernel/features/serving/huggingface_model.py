@@ -49,6 +49,7 @@ class HubModel:
             is_classifier = architecture_of(config).endswith("ForSequenceClassification")
             self._encoder = Encoder(folder)
         size = self._encoder("a").shape[-1]
+        self._problem_type = config.get("problem_type")
         labels = config.get("id2label", {})
         self._labels = [labels.get(str(at), str(at)) for at in range(size)] if is_classifier else []
         outputs: tuple[Tensor, ...] = (Tensor("embedding", "FP32", (-1, size)),)
@@ -59,19 +60,28 @@ class HubModel:
         self.signature = Signature((Tensor("text", "BYTES", (-1,)),), outputs)
 
     def __call__(self, rows: Rows) -> Outputs:
-        """Return unit vectors (the mean of the tokens), scores from 0 to 1, or labels."""
+        """Return unit vectors (the mean of the tokens), scores, or labels."""
         results = [self._encoder(*_texts(row)) for row in rows]
         if not self._labels:
             means = (each.mean(0) if each.ndim == 2 else each for each in results)
             return {"embedding": [(mean / np.linalg.norm(mean)).tolist() for mean in means]}
         logits = np.array(results)
+        scores = self._scores(logits)
         if len(self._labels) == 1:
-            return {"score": (0.5 + 0.5 * np.tanh(logits[:, 0] / 2)).tolist()}
-        odds = np.exp(logits - logits.max(1, keepdims=True))
+            return {"score": scores[:, 0].tolist()}
         return {
             "label": [self._labels[at] for at in logits.argmax(1)],
-            "probabilities": (odds / odds.sum(1, keepdims=True)).tolist(),
+            "probabilities": scores.tolist(),
         }
+
+    def _scores(self, logits: Any) -> Any:
+        """Apply the function that the text classification pipeline of transformers chooses."""
+        if self._problem_type == "regression":
+            return logits
+        if self._problem_type == "multi_label_classification" or len(self._labels) == 1:
+            return 0.5 + 0.5 * np.tanh(logits / 2)  # the sigmoid, in a form that cannot overflow
+        odds = np.exp(logits - logits.max(1, keepdims=True))
+        return odds / odds.sum(1, keepdims=True)
 
 
 def _texts(row: Any) -> list[str]:

@@ -52,3 +52,15 @@ def test_a_compatible_server_with_a_key_is_not_free():
 
     assert (cost(), cost(key="k"), cost(key="k", input_price=0)) == (0, None, 0)
     assert cost(key="k", url="https://api.deepseek.com/v1") > 0
+
+
+def test_an_empty_price_is_the_list_price():
+    def cost(read, written, provider="openai", **prices):
+        tokens = {"input_tokens": read, "output_tokens": written}
+        return cost_of(ModelSettings(provider, "gpt-4o", **prices), tokens)
+
+    assert min(cost(1000, 0), cost(0, 500)) > 0
+    assert cost(1000, 500, input_price=1000) == pytest.approx(1 + cost(0, 500))
+    assert cost(1000, 500, output_price=0) == pytest.approx(cost(1000, 0))
+    assert cost(1000, 500, input_price=1000, output_price=4000) == 3
+    assert cost(1000, 500, "vllm", input_price=1000) == 1

@@ -314,3 +314,12 @@ async def test_a_lead_within_chance_does_not_replace_the_last_value():
     for time_s, value in enumerate([0, *[1, 0] * 43, *[1] * 14]):
         backtest.add(time_s, value, forecasts)
     assert backtest.choose(forecasts, None, "auto").method == "last"
+
+
+@pytest.mark.parametrize("zone", ["UTC", "America/Lima", "Europe/Berlin"])
+async def test_text_with_utc_offsets_is_the_time_column(zone):
+    *days, next_day = pd.date_range("2024-03-15", periods=26, tz=zone)  # Berlin's offset changes
+    table = pd.DataFrame({"day": [day.isoformat() for day in days], "sales": range(0, 250, 10)})
+    [future], _ = (await run_node(Forecast(), [{"payload": table[::-1]}])).outputs
+    assert future["payload"]["forecast"].tolist() == pytest.approx([250], abs=1)
+    assert future["payload"]["day"][0].isoformat() == next_day.isoformat()

@@ -6,7 +6,7 @@ Deleting them there resets the count.
 
 from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime
-from typing import Any
+from typing import Any, NamedTuple
 from weakref import WeakSet
 
 from vgd_kernel.features.ai.chat_models import Budget, BudgetError, ModelSettings, Period, Usage
@@ -154,9 +154,13 @@ _CACHE_WRITES = ("cache_creation", "ephemeral_5m_input_tokens", "ephemeral_1h_in
 
 def is_free(settings: ModelSettings) -> bool:
     """Return whether a model is self-hosted and has no prices. A server with a key may bill."""
-    may_bill = settings.provider == "compatible" and (settings.key or settings.headers)
     has_prices = (settings.input_price, settings.output_price) != (None, None)
-    return is_compatible(settings) and not (may_bill or has_prices)
+    return _is_self_hosted(settings) and not has_prices
+
+
+def _is_self_hosted(settings: ModelSettings) -> bool:
+    may_bill = settings.provider == "compatible" and (settings.key or settings.headers)
+    return is_compatible(settings) and not may_bill
 
 
 def need_price(settings: ModelSettings, budgets: Iterable[Budget], remedy: str) -> None:
@@ -182,12 +186,31 @@ def cost_of(
         tokens: LangChain's ``usage_metadata``.
         billed: The cost that OpenRouter reports with an answer.
     """
-    read, written = tokens["input_tokens"], tokens["output_tokens"]
-    if is_free(settings) or (settings.input_price, settings.output_price) != (None, None):
-        prices = read * (settings.input_price or 0.0) + written * (settings.output_price or 0.0)
-        return float(prices / PER_TOKENS)
-    if settings.provider == "openrouter" and isinstance(billed, (int, float)):
-        return billed
+    prices = settings.input_price, settings.output_price
+    listed = _list_cost(settings, tokens) if None in prices else None
+    if prices == (None, None):
+        if settings.provider == "openrouter" and isinstance(billed, (int, float)):
+            return billed
+        return listed.total if listed else None
+    listed = listed or _ListCost()
+    own_cost = tokens["input_tokens"] * (settings.input_price or 0.0)
+    own_cost += tokens["output_tokens"] * (settings.output_price or 0.0)
+    other_cost = listed.input if settings.input_price is None else listed.output
+    return float(own_cost / PER_TOKENS + other_cost)
+
+
+class _ListCost(NamedTuple):
+    """The cost of an answer at list prices. The total may include a fee per request."""
+
+    input: float = 0.0
+    output: float = 0.0
+    total: float = 0.0
+
+
+def _list_cost(settings: ModelSettings, tokens: Mapping[str, Any]) -> _ListCost | None:
+    """Return None for a hosted model that is not in the list."""
+    if _is_self_hosted(settings):
+        return _ListCost()
     provider: str = settings.provider
     model = settings.model
     if provider == "other":
@@ -197,8 +220,8 @@ def cost_of(
         import genai_prices
 
         usage = genai_prices.Usage(
-            input_tokens=read,
-            output_tokens=written,
+            input_tokens=tokens["input_tokens"],
+            output_tokens=tokens["output_tokens"],
             cache_read_tokens=details.get("cache_read") or 0,
             cache_write_tokens=sum(details.get(name) or 0 for name in _CACHE_WRITES),
         )
@@ -207,6 +230,8 @@ def cost_of(
         else:
             listed = _LISTED_AS.get(provider, provider)
             price = genai_prices.calc_price(usage, model, provider_id=listed)
-        return float(price.total_price)
+        return _ListCost(
+            float(price.input_price), float(price.output_price), float(price.total_price)
+        )
     except (ImportError, LookupError, ValueError):
         return None

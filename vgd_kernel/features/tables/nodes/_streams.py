@@ -59,6 +59,8 @@ Handle = Callable[[Message, Series, float, float], None]
 
 
 _YEAR = re.compile(r"(?i)(fiscal.?)?(year|yr|fy|jahr|année|año|anno|jaar)")
+_UTC_OFFSET = r"(Z| ?[-+]\d\d(:?\d\d)?)"
+_ISO_DATE = rf"\d{{4}}-(0\d|1[0-2])(-\d\d([ T][\d:.]+{_UTC_OFFSET}?)?)?"
 
 
 @dataclass(frozen=True, slots=True)
@@ -129,26 +131,30 @@ class SeriesTable:
 
     def _dates_in_text(self, key: str) -> str:
         """Return the only column of ISO dates or months, as SQL and JSON give them."""
-        share, pattern = (
-            functions()["matching_share"],
-            r"\d{4}-(0\d|1[0-2])(-\d\d([ T][\d:.]+Z?)?)?",
-        )
+        share = functions()["matching_share"]
         texts = (name for name in self.frame.columns if kind_of(self.frame[name]) == "text")
-        names = [name for name in texts if name != key and share(self.frame[name], pattern) == 1]
+        names = [name for name in texts if name != key and share(self.frame[name], _ISO_DATE) == 1]
         return names[0] if len(names) == 1 else ""
 
     def _times(self) -> pd.Series[Any]:
         import pandas as pd
 
         times = self.frame[self.time]
+        if kind_of(times) == "number":
+            return times
+        share = functions()["matching_share"]
+        has_offsets = kind_of(times) == "text" and share(times, rf".*:[\d.]+{_UTC_OFFSET}") == 1
         try:
-            return times if kind_of(times) == "number" else pd.to_datetime(times, format="ISO8601")
+            dates = pd.to_datetime(times, format="ISO8601", utc=has_offsets)
         except (ValueError, TypeError):
             raise FieldError(
                 f'Column "{self.time}" must hold dates, years, ISO 8601 strings of one zone or '
                 'milliseconds. Convert it with "clean table".',
                 field="time_column",
             ) from None
+        if has_offsets:  # keep the local time, whose offset changes with daylight saving time
+            dates = functions()["parse_times"](times)
+        return dates
 
     def series(self) -> Iterator[Points]:
         """Yield the series of each key, without the rows that lack a value or a time."""
