@@ -64,9 +64,6 @@ PERMISSIONS: Mapping[str, Permission] = MappingProxyType(
 EDITING = frozenset({"flows:change", "deployments:change", "jobs:change"})
 """Responses about an item are masked for a user who lacks its permission among these."""
 
-AUTOMATIC_USER = "healing"
-"""The user name for actions that the platform took automatically, such as a rollback."""
-
 _VIEWER = (
     "flows:read", "deployments:read", "jobs:read", "palette:read", "workers:read", "spaces:read",
     "servers:read",

@@ -6,8 +6,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any, Literal, NamedTuple, Self, get_args
 
-from vgd_kernel.model.rights import AUTOMATIC_USER
-
 Json = dict[str, Any]
 
 Kind = Literal[
@@ -27,7 +25,7 @@ State = Literal[
 ]
 Outcome = Literal["", "helped", "no_help", "unknown"]
 
-LOOP = AUTOMATIC_USER
+LOOP = "healing"
 """The user name for actions that the platform took automatically."""
 
 LOSSES_SHOWN = 5

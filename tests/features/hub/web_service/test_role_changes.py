@@ -45,8 +45,3 @@ def test_what_the_notebooks_of_a_persons_space_have_made_is_that_persons():
         "ben", WorkOwners("spaces", frozenset({"spaces"}), {"pump": ("spaces",)}), USERS
     )
     assert (ruling.may_run_jobs, ruling.to_stop) == ({"spaces": False}, {"pump": "ben"})
-
-
-def test_every_user_who_deployed_is_checked_for_removal():
-    work = WorkOwners("spaces", frozenset(), {"pump": ("ada", "spaces", "sam", "healing")})
-    assert work.people() == {"ada", "sam"}

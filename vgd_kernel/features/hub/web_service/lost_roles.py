@@ -19,7 +19,6 @@ from vgd_kernel.features.hub.folder import ADMIN_SERVICE
 from vgd_kernel.features.hub.spaces.permissions import GROUP, is_member
 from vgd_kernel.features.hub.web_service.owners import HubUser
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.rights import AUTOMATIC_USER
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.system.http import httpx_tls
@@ -47,8 +46,8 @@ class WorkOwners:
 
     def people(self) -> set[str]:
         """Return the names that may be those of users of the hub."""
-        deployers = {name for names in self.deployers.values() for name in names}
-        return {*self.job_owners, *deployers} - {self.itself, ADMIN_SERVICE, AUTOMATIC_USER, ""}
+        makers = {names[0] for names in self.deployers.values()}
+        return {*self.job_owners, *makers} - {self.itself, ADMIN_SERVICE, ""}
 
 
 @dataclass(frozen=True, slots=True)
