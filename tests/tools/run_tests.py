@@ -53,8 +53,8 @@ GRACE_S = 20.0
 SHARED_PAGE = "shared page"
 """Stands for the browser tests that use one JupyterLab, for as long as they run in one part."""
 
-ALONE = "tests/integration/test_fleet_size.py"
-"""Its 200 devices need the whole machine, so it runs after all other parts."""
+ALONE = ("tests/install/test_platforms.py", "tests/integration/test_fleet_size.py")
+"""These run one by one after all other parts. Wine and 200 devices each need the whole machine."""
 
 FIRST = "tests/model"
 """It imports little, and the parts after it start once it has a result. That shows one within
@@ -81,13 +81,14 @@ GROUPS = {
     },
     "long": {
         "tests/integration/test_ledger.py": 1,
-        "tests/install": 6,
+        "tests/install/test_versions.py": 1,
+        "tests/install": 5,
         "tests/integration/test_ledger_relayed.py": 1,
         "tests/integration": 10,
         "tests/e2e": 5,
         SHARED_PAGE: 3,
         "tests": 6,
-        ALONE: 1,
+        **dict.fromkeys(ALONE, 1),
     },
 }
 """For each tier, paths with their number of parts; those with the longest parts come first.
@@ -247,7 +248,8 @@ def run_parts(tier: str, parts: Sequence[Part]) -> int:
         try:
             futures: list[Future[bool]] = []
             for part in parts:
-                futures.append(threads.submit(run, part, futures * (part.title == ALONE)))
+                after = list(futures) if part.title in ALONE else []
+                futures.append(threads.submit(run, part, after))
                 if part.title == FIRST:
                     wait_for_first_result(part, futures[-1])
                     show_progress(parts, len(parts), time.monotonic() - began_s)
