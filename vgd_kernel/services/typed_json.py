@@ -17,6 +17,7 @@ from typing import Any
 from uuid import UUID
 from zoneinfo import ZoneInfo
 
+from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.services.tables.columns import put_together, take_apart
 from vgd_kernel.toolkit.security.redaction import redact
@@ -118,6 +119,8 @@ def _write_other(value: Any, *, truncate: bool) -> Any:
         return {MARK: "array", "data": base64.b64encode(file.getvalue()).decode()}
     if hasattr(value, "to_plotly_json"):
         return {MARK: "figure", "data": to_jsonable(value.to_plotly_json())}
+    if hasattr(value, "columns") and not truncate:  # plain JSON has only its first rows
+        raise MessageError(f"A {home} table cannot be encoded whole. Use a pandas DataFrame.")
     return to_jsonable(value)
 
 

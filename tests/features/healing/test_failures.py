@@ -4,6 +4,7 @@ import datetime
 from collections import deque
 
 import pandas as pd
+import polars as pl
 
 from vgd_kernel.engine.measurement.counters import NodeCounters
 from vgd_kernel.features.healing.failures import MAX_HELD, Failures
@@ -69,3 +70,10 @@ def test_a_table_is_held_whole_up_to_the_size_limit():
     whole, too_large = held(failures, received=1000)
     assert (whole["is_whole"], too_large["is_whole"]) == (True, False)
     assert typed_json.read(whole["msg"])["payload"].equals(table)
+
+
+def test_the_first_rows_of_a_polars_table_do_not_count_as_whole():
+    failures = Failures()
+    failures.record("n", "n", "no", {"payload": pl.DataFrame({"n": range(201)})}, False)
+    (message,) = held(failures, received=1000)
+    assert not message["is_whole"]
