@@ -7,9 +7,9 @@ import pandas as pd
 import pytest
 from lab_driver import (
     begin_run_all,
+    code_cell,
     make_lab,
     open_canvas,
-    output,
     run_cell,
     source_of,
     stand_still,
@@ -58,6 +58,8 @@ def test_the_canvas_edits_its_cell_and_writes_a_table_and_a_report(whole_lab, pa
     rows = len(pd.read_csv(folder / "sales.csv").query("units > 55"))
     name = write_notebook(whole_lab, "orders.ipynb", FLOW, "len(large.output())")
     editor = open_canvas(page, whole_lab, name, "large")
+    # jupyter-server-documents cannot replace an output, so a slow run's progress bar stays above.
+    result = code_cell(page, 1).locator(".jp-OutputArea-executeResult pre")
 
     # 1. An edit changes both the cell and the kernel's flow.
     set_limit(editor, "55")
@@ -67,11 +69,11 @@ def test_the_canvas_edits_its_cell_and_writes_a_table_and_a_report(whole_lab, pa
     wait_until((folder / "large.parquet").exists, "the table")
     assert len(pd.read_parquet(folder / "large.parquet")) == rows
     run_cell(page, 1)
-    expect(output(page, 1)).to_have_text(str(rows))
+    expect(result).to_have_text(str(rows))
 
     # 2. The canvas is live again in a new kernel.
     begin_run_all(page)
-    expect(output(page, 1)).to_have_text(str(rows))
+    expect(result).to_have_text(str(rows))
     expect(editor.get_by_test_id("tool-run")).to_be_visible()
     set_limit(editor, "60")
     assert source_of(page, 0) == FLOW.replace("40", "60")
