@@ -109,7 +109,11 @@ def results(source, steps):
 
 
 def types_of(tables):
-    return {step: list(table.dtypes.astype(str).items()) for step, table in tables.items()}
+    types = {step: table.dtypes.astype(str) for step, table in tables.items()}
+    if pd.__version__.startswith("2.") and "clean" in types:
+        # Its text columns are objects, and without rows "trim" cannot tell them from other objects.
+        types["clean"] = types["clean"].replace("string", "object")
+    return {step: list(columns.items()) for step, columns in types.items()}
 
 
 def empty_list():
