@@ -84,7 +84,9 @@ def test_vgd_serve_runs_a_webhook_without_the_optional_features(product, tmp_pat
     ) as server:
         try:
             assert any("Jobs and deployments: " in line for line in server.stdout)
-            run((*VGD, "deploy", "echo.flow.json"), tmp_path, environment)
+            # The copy has no bytecode, so its first worker starts slowly.
+            deploy = (*VGD, "deploy", "echo.flow.json", "--wait", str(PATIENCE_S))
+            run(deploy, tmp_path, environment)
             wait_until(lambda: answers(url), "the webhook")
             assert httpx.get(url, timeout=PATIENCE_S).json() == {"name": "Ada"}
         finally:
