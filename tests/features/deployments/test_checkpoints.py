@@ -4,6 +4,7 @@ import asyncio
 import time
 from dataclasses import replace
 from functools import partial
+from itertools import cycle
 from typing import ClassVar
 
 import pandas as pd
@@ -557,6 +558,17 @@ async def test_each_deadly_message_of_a_backlog_is_found(worker, backlog, most):
     assert await crashes_of_backlog(worker, backlog) in range(most + 1)
     deadly = [payload for payload in backlog if isinstance(payload, str)]
     assert [payload for payload, _ in await worker.dead_letters()] == deadly
+
+
+async def test_a_replay_waits_for_checkpoints_that_are_confirmed_late(worker, monkeypatch):
+    stored, answers = state_sync.HostedState._stored, cycle([False, False, True])
+
+    async def stored_late(state):
+        return await stored(state) and next(answers)
+
+    monkeypatch.setattr(state_sync.HostedState, "_stored", stored_late)
+    assert await crashes_of_backlog(worker, [1, 2, "poison", 3]) == 2
+    assert [payload for payload, _ in await worker.dead_letters()] == ["poison"]
 
 
 async def test_a_replay_that_runs_out_of_time_blames_no_other_message(worker, monkeypatch):

@@ -17,7 +17,8 @@ cannot be stored leaves a placeholder, so that the next run counts its loss.
 A pending message can kill the process before any checkpoint. So after a crash the queue waits until
 the crash counts are stored. If the next crash comes without progress, the messages are delivered
 one at a time, each after a checkpoint that names it, so that the third blames the right one. In a
-long backlog, later checkpoints name only a group, which takes one more crash.
+long backlog, later checkpoints name only a group, which takes one more crash. Wires deliver nothing
+during this *replay*, because their senders would blame the crashes on their own messages.
 
 Tracking is off until a source calls `enable`, and stays on after a restart from a checkpoint.
 """
@@ -43,6 +44,7 @@ from vgd_kernel.engine.scheduling.streams import MessageStream
 from vgd_kernel.engine.scheduling.timers import QueuedCall
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import Message, clone
+from vgd_kernel.system.tasks import wait_for_event
 from vgd_kernel.toolkit.net.http import HttpResponse
 from vgd_kernel.toolkit.runtime.buffering import Release, group_in, loss_in, message_in
 from vgd_kernel.toolkit.telemetry.faults import Fault
@@ -73,6 +75,11 @@ REPLAY_GROUP = 64
 
 REPLAY_LIMIT_S = 30.0
 """Longest time for which messages are delivered one at a time after repeated crashes."""
+
+REPLAY_HEAD_START_S = 1.0
+"""Longest time for which wires then wait for the stored messages, whose nodes may be slow."""
+
+SAVE_RETRY_S = 0.1
 
 
 class Holdings(Protocol):
@@ -111,6 +118,9 @@ class Custody:
         checkpoint: Schedules a checkpoint; None if the run's state is not persisted.
         save: Writes a checkpoint now, and returns whether it is durable; set with `checkpoint`.
         when_sent: Calls back once everything sent to other workers is durable.
+        is_replaying: The messages that were pending at a crash are being delivered again.
+        on_replayed: Called when that has ended.
+        has_paused_queue: The queue is paused for the replay, and not by a debugger.
     """
 
     def __init__(
@@ -139,6 +149,8 @@ class Custody:
         self.checkpoint: Callable[[], None] | None = None
         self.save: Callable[[], Awaitable[bool]] | None = None
         self.when_sent: Callable[[Callable[[], None]], None] = lambda call: call()
+        self.is_replaying = self.has_paused_queue = False
+        self.on_replayed: Callable[[], None] = lambda: None
         self._tickets: deque[_Ticket] = deque()
         self._timer: asyncio.TimerHandle | None = None
         self._numbers = count()
@@ -499,32 +511,48 @@ class Custody:
             self.accept(lambda: None, lambda: None)
         crashes = max((self._crashes.get((id, _id_of(msg)), 0) for id, msg in pairs), default=0)
         if any(self._crashes.values()) and self.save is not None:
-            self._queue.paused = True
-            self._activity.spawn(self._replay(self.save, crashes), owner="custody", source=True)
+            self._queue.paused = self.has_paused_queue = self.is_replaying = True
+            self._activity.spawn(self._replay(crashes), owner="custody", source=True)
 
-    async def _replay(self, save: Callable[[], Awaitable[bool]], crashes: int) -> None:
+    async def _replay(self, crashes: int) -> None:
+        """Handle the stored messages, so that another crash is counted against them alone."""
+        await self._resume_when_saved(crashes)
+        is_handled = asyncio.Event()
+        self._after_handled(is_handled.set)
+        await wait_for_event(is_handled, REPLAY_HEAD_START_S)
+        self.is_replaying = False
+        self.on_replayed()
+
+    async def _resume_when_saved(self, crashes: int) -> None:
         """Resume the queue when another crash would be counted."""
         try:
             if crashes == MAX_CRASHES - 1:
                 with contextlib.suppress(TimeoutError):
-                    await asyncio.wait_for(self._step_through(save), REPLAY_LIMIT_S)
+                    await asyncio.wait_for(self._step_through(), REPLAY_LIMIT_S)
                 # from now on, a crash may blame the last step's message only if it is still in work
                 in_work = {(id, _id_of(msg)) for id, msg, _ in self._in_flight.values()}
                 self._crashes = {key: n for key, n in self._crashes.items() if key in in_work}
             with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(save(), REPLAY_LIMIT_S)
+                await asyncio.wait_for(self._save_durably(), REPLAY_LIMIT_S)
         finally:
+            self.has_paused_queue = False
             self._queue.resume()
 
-    async def _step_through(self, save: Callable[[], Awaitable[bool]]) -> None:
+    async def _save_durably(self) -> None:
+        """Repeat a checkpoint until it is durable; the server may be slow, or not connected yet."""
+        assert self.save is not None, "only a run that saves its state replays"
+        while not await self.save():  # noqa: ASYNC110 - a retry, not a poll
+            await asyncio.sleep(SAVE_RETRY_S)
+
+    async def _step_through(self) -> None:
         """Handle queued messages one at a time, so that a crash identifies its cause."""
         is_handled, steps = asyncio.Event(), 0
         self._after_handled(is_handled.set)
         while self._queue.oldest() and not is_handled.is_set():
             is_single = steps < REPLAY_GROUP
             if self._suspect_oldest(crashes_left=1 if is_single else 2):
-                if (is_single or steps % REPLAY_GROUP == 0) and not await save():
-                    return
+                if is_single or steps % REPLAY_GROUP == 0:
+                    await self._save_durably()
                 steps += 1
             begun = self._activity.begun
             self._queue.step()

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from contextlib import AsyncExitStack
 from dataclasses import replace
 from typing import ClassVar
 
@@ -17,6 +18,7 @@ from vgd_kernel.features.deployments.wires import Bounds, RunWires
 from vgd_kernel.model import FlowDocument, Node, NodeSpec, installed
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services import typed_json
+from vgd_kernel.services.contexts.persistence import StatePersister
 from vgd_kernel.services.dead_letters import completed, dead_letter
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
@@ -129,6 +131,53 @@ async def test_a_message_crosses_two_workers_and_each_keeps_it_until_the_next_ha
     assert [msg["payload"] for msg in cluster.got["c"]] == [1]
     handled = {name: run.handled - cluster.wires[name].taken for name, run in cluster.runs.items()}
     assert handled == {"main": 1, "site=x": 1, "site=y": 1}, "the ends of wires are no nodes"
+
+
+async def test_a_sender_does_not_count_the_crashes_that_stored_messages_cause(exchanges):
+    parts = cut([TAB, node("a", "b"), node("b", at="x", type="hold")], Placement())
+    (crossing,) = parts.crossings
+    (entries,) = (part.entries for part in parts.partitions if part.name == crossing.to)
+    registry = Registry({**installed().classes, "hold": Hold})
+    Hold.gate, can_save, disk, got = asyncio.Event(), asyncio.Event(), {}, []
+    wire = exchanges().connect(f"d/{crossing.id}")
+    outlet = wire.lanes[0].outlet
+
+    async def save(batch):
+        await can_save.wait()
+        disk.update(batch)
+
+    async def start_receiver(state):
+        """Start a worker, which the sender takes for the successor of one that has crashed."""
+        exchange = exchanges()
+        wires = RunWires(exchange, "d", epoch=1)
+        persister = StatePersister(state, save, interval_s=60)
+        options = RunOptions(services=wires.beside({}), prepare=wires.prepare, persister=persister)
+        run = await start(FlowDocument(entries), registry, options)
+        stack.push_async_callback(run.stop)
+        run.tap("b", lambda msg: got.append(msg["payload"]))
+        wires.take(crossing)
+        wire.route_to([exchanges.peer(exchange)])
+        await until(lambda: exchange._opened)
+
+    async with AsyncExitStack() as stack:
+        can_save.set()
+        await start_receiver({})
+        wire.send({"payload": "stored"})
+        await until(lambda: outlet.settled == 1)
+        state = {key: value for key, value in disk.items() if value is not None}
+        can_save.clear()
+        stack.callback(can_save.set)
+        wire.send({"payload": "harmless"})
+        await until(lambda: "harmless" in got)
+        got.clear()
+        for _ in range(4):  # none of them gets beyond its stored message
+            await start_receiver(state)
+            stack.callback(can_save.set)
+        assert outlet.settled == 1
+        assert not outlet.is_open
+        can_save.set()
+        await until(lambda: "harmless" in got)
+        assert got == ["stored"] * 4 + ["harmless"]
 
 
 async def test_workers_in_a_circle_do_not_wait_for_each_other(cluster):

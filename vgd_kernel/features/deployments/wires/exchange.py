@@ -161,13 +161,14 @@ class Exchange:
 
     # receiving
 
-    def receive(self, channel: str, take: TakeBatch) -> Receiver:
+    def receive(self, channel: str, take: TakeBatch, *, is_paused: bool = False) -> Receiver:
         """Receive the messages of a wire until the receiver is closed.
 
         Args:
             channel: The wire's name, the same at both ends; see `channel_to`.
             take: Gets the messages in order, and a callback that acknowledges them once they are
                 fully handled. Only then does the sender delete them.
+            is_paused: Senders wait until `Receiver.resume`.
         """
 
         def reply(route: bytes, frames: Sequence[bytes]) -> None:
@@ -179,7 +180,7 @@ class Exchange:
                 self._close_after_s = time.monotonic() + LEAVE_GRACE_S
 
         life = f"{self._since_crash}:{self._life}/{next(self._numbers)}"
-        receiver = Receiver(life, take, reply, self._unpacker, closed)
+        receiver = Receiver(life, take, reply, self._unpacker, closed, is_paused=is_paused)
         self._receivers[channel] = receiver
         for (wire, _), (route, frame) in tuple(self._opened.items()):
             if wire == channel:  # senders that were here first

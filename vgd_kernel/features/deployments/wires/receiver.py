@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import assert_never
 
-from vgd_kernel.features.deployments.wires.frames import ToReceiver, write
+from vgd_kernel.features.deployments.wires.frames import Open, ToReceiver, write
 from vgd_kernel.features.deployments.wires.inlet import (
     Answered,
     Ended,
@@ -53,6 +53,8 @@ class Receiver:
         reply: Callable[[bytes, Sequence[bytes]], None],
         unpacker: Unpacker,
         closed: Callable[[], None],
+        *,
+        is_paused: bool = False,
     ) -> None:
         """Create the receiver.
 
@@ -62,16 +64,29 @@ class Receiver:
             reply: Sends frames along a route.
             unpacker: Decodes parcels into messages.
             closed: Called by `close`.
+            is_paused: Senders get no answer, and so send no messages, until `resume`.
         """
         self._inlet = Inlet(life, arrow=knows_arrow())
         self._take = take
         self._reply = reply
         self._unpacker = unpacker
         self._closed = closed
+        self._is_paused = is_paused
+        self._unanswered: list[Received] = []
         self.on_unreadable: Callable[[Exception], None] | None = None
 
     def hear(self, route: bytes, frame: ToReceiver, more: Sequence[bytes]) -> None:
-        self._dispatch(Received(route, frame), more)
+        if not self._is_paused:
+            self._dispatch(Received(route, frame), more)
+        elif isinstance(frame, Open):  # other frames are for an earlier receiver, and are resent
+            self._unanswered.append(Received(route, frame))
+
+    def resume(self) -> None:
+        """Welcome the senders that have been waiting."""
+        self._is_paused = False
+        unanswered, self._unanswered = self._unanswered, []
+        for event in unanswered:
+            self._dispatch(event)
 
     def _dispatch(self, event: Event, more: Sequence[bytes] = ()) -> None:
         for effect in self._inlet.handle(event):

@@ -129,6 +129,7 @@ class RunWires:
         self._run = run
         run.custody.is_available = True
         run.custody.when_sent = self._when_forwarded
+        run.custody.on_replayed = self._resume_receivers
 
     # out
 
@@ -322,13 +323,18 @@ class RunWires:
             held.clear()
             stop_listening()
 
-        receiver = self._exchange.receive(channel_to(self._channel(id), self._copy), take)
+        channel = channel_to(self._channel(id), self._copy)
+        receiver = self._exchange.receive(channel, take, is_paused=self._run.custody.is_replaying)
         receiver.on_unreadable = lambda error: self._give_up(
             id,
             {"payload": None},
             f"its batch from another worker cannot be read here ({error!r:.200})",
         )
         self._receivers[id] = _End(receiver, load, forget)
+
+    def _resume_receivers(self) -> None:
+        for end in self._receivers.values():
+            end.receiver.resume()
 
     def _give_up(self, id: str, msg: Message, reason: str) -> None:
         is_lost = not isinstance(msg, Incomplete)  # which still has the bytes of its values
