@@ -307,7 +307,10 @@ class Hosts:
     def watching(self) -> WatchState:
         """Return the events that Node.js must currently report to Python."""
         components, reports = self._components, self._components.reports
-        is_stepping = self._is_hooked() or components.queue.paused
+        # When stepping ends, messages inside Node.js overtake those that pass through Python.
+        # So the pause after a crash does not turn it on.
+        is_debugging = components.queue.paused and not components.custody.has_paused_queue
+        is_stepping = self._is_hooked() or is_debugging
         hosted = [node for id, node in components.nodes.items() if id in self.islands.hosted]
         ports = {}
         for node in hosted:
