@@ -2,8 +2,7 @@
 
 Numbered messages go into a mosquitto with its defaults. An edge worker subscribes, and a central
 worker writes rows. The server and the workers have the product's default settings. The ledger
-knows only what the broker acknowledged, the rows, and the dead-letter queue. A broker keeps nothing
-for a clean session, so there the ledger counts what the edge worker acknowledged.
+knows only what the broker acknowledged, the rows, and the dead-letter queue.
 """
 
 import asyncio
@@ -47,7 +46,7 @@ PER_FAULT = 120
 """Messages around one fault. Those of a history fit into the broker's queue of 1,000."""
 
 SEEDS = range(200)
-"""A third each is for a persistent session, a clean session, and `test_ledger_relayed`."""
+"""A third each is for this file, `test_ledger_clean_session` and `test_ledger_relayed`."""
 
 BAD_EVERY = 97
 """These messages make a node throw."""
@@ -287,56 +286,6 @@ class Plant:
         return sum(n not in written and n % BAD_EVERY != 0 for n in self.owed()[-PER_FAULT:])
 
 
-class CleanPlant(Plant):
-    """The edge worker has a clean session, through a proxy that records its acknowledgments."""
-
-    PUBLISH, PUBACK = 3, 4
-
-    async def start_cluster(self, stack):
-        self.acknowledged, self.proxy_port = set(), free_port()
-        proxy = await asyncio.start_server(self.connect, "127.0.0.1", self.proxy_port)
-        stack.callback(proxy.close)
-        await super().start_cluster(stack)
-
-    async def connect(self, reader, writer):
-        far_reader, far_writer = await asyncio.open_connection("127.0.0.1", self.broker_port)
-        numbers = {}  # by packet ID
-        await asyncio.gather(
-            self.forward(reader, far_writer, numbers), self.forward(far_reader, writer, numbers)
-        )
-
-    async def forward(self, reader, writer, numbers):
-        with contextlib.closing(writer), contextlib.suppress(OSError, EOFError):
-            while True:
-                kind, size = head = await reader.readexactly(2)
-                assert size < 128, "the length has one byte"
-                body = await reader.readexactly(size)
-                if kind >> 4 == self.PUBLISH:
-                    rest = body[2 + len("plant/0") :]
-                    numbers[rest[:2]] = int(rest[2:])
-                elif kind >> 4 == self.PUBACK:
-                    self.acknowledged.add(numbers[body[:2]])
-                writer.write(head + body)
-
-    def entries(self):
-        tab, broker, *nodes = flow(self.folder, self.proxy_port, self.names)
-        return [tab, broker | {"cleansession": True}, *nodes]
-
-    def owed(self):
-        return sorted(self.acknowledged)
-
-    async def check(self):
-        async def is_subscribed():
-            await self.publish(2)
-            return len(self.acknowledged.intersection(self.sent[before:])) >= 10
-
-        before = len(self.sent)
-        await until(is_subscribed, "new messages")
-        await self.publish(10)
-        await until(lambda: self.acknowledged.issuperset(self.sent[-10:]), "the acknowledgments")
-        await super().check()
-
-
 FORK_NODES = ("fork", "left", "right", "merge")
 
 
@@ -479,9 +428,9 @@ async def test_each_copy_is_written_once_in_every_placement(tmp_path, seed, site
 
 @pytest.mark.long
 @pytest.mark.timeout(900)
-@pytest.mark.parametrize("seed", [*SEEDS[0::3], *SEEDS[1::3]])
+@pytest.mark.parametrize("seed", SEEDS[0::3])
 async def test_no_message_is_lost_in_a_random_history(tmp_path, seed):
-    plant = (Plant, CleanPlant)[seed % 3](tmp_path)
+    plant = Plant(tmp_path)
     async with plant.running():
         await plant.play(seed, ())
         await plant.check()

@@ -84,6 +84,7 @@ GROUPS = {
         "tests/install/test_versions.py": 1,
         "tests/install": 5,
         "tests/integration/test_ledger_relayed.py": 1,
+        "tests/integration/test_ledger_clean_session.py": 1,
         "tests/integration": 10,
         "tests/e2e": 5,
         SHARED_PAGE: 3,
