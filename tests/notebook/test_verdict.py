@@ -236,6 +236,19 @@ def test_a_scheduled_notebook_is_warned_of_a_batch_that_never_ran(
     assert warning in file.read_text() if warning else not file.exists()
 
 
+def test_a_job_waits_for_a_batch_whatever_its_fields_are_named(tmp_path, monkeypatch):
+    monkeypatch.setenv(FOLDER_VARIABLE, str(tmp_path))
+    monkeypatch.setattr(job_flows, "_runs", [])
+    monkeypatch.setattr(job_flows, "GRACE_S", 0)
+    flow = Flow("daily")
+    flow.junction(id="start").delay(0.2).debug()
+    flow.add("endpoint", address="https://example.com", repeat=True)  # it retries calls
+    with flow.run() as run:
+        run.send("start")
+        job_flows.finish_flows()
+        assert run.verdict().state == "finished"
+
+
 def test_a_script_is_warned_of_skipped_nodes(caplog):
     with flow_of(PASSES, node("x", "no such type")).run():
         assert 'Node "no such type (x)" was skipped' in caplog.text
