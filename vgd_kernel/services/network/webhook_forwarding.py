@@ -45,6 +45,12 @@ from vgd_kernel.toolkit.net.http import AsgiApp
 START_S = 10.0
 """For this long, requests without a route wait for the first report of the gateway."""
 
+_UNGUARDED = (
+    "Deployments are not served on this port, because httpNodeMiddleware and "
+    "webSocketNodeVerifyClient in settings.js cannot protect them. Pass this port to "
+    "vgd serve --port, and set VGD_HTTP_PORT to another one for the deployments."
+)
+
 logger = logging.getLogger(__name__)
 
 
@@ -136,6 +142,8 @@ class Front:
         return None if any(claim.takes(scope) for claim in self._reserved) else self._forward
 
     async def _forward(self, scope: Any, receive: Receive, send: Send) -> None:
+        if scope["type"] in self._server.routes.refusals:  # the request would bypass a guard
+            return await refuse(scope, send, 503, _UNGUARDED)
         if self._tunnel is None and (await_gateway := self._server.routes.await_elsewhere):
             await await_gateway()
         with contextlib.suppress(UnreachableError):

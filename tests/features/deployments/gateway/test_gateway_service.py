@@ -360,6 +360,26 @@ async def test_a_request_to_vgd_serve_waits_for_the_routes_of_a_server_that_star
             assert await early == "1"
 
 
+async def test_vgd_serve_forwards_no_request_past_node_reds_middleware(machine):
+    settings = NetworkSettings(http_port=free_port())
+    services = network_services(settings, machine.holders)
+    run = await start(FlowDocument(hook("/own")), installed(), RunOptions(services=services))
+    machine.stack.push_async_callback(run.stop)
+    refusals = services[HttpServer].routes.refusals  # settings.js fills them
+    card = await machine.worker("a", embedded=True)
+    async with (
+        Front(services[HttpServer], ()).open(machine.folder / "server"),
+        machine.server(card, settings=settings) as service,
+    ):
+        url = await deploy(service, "hook", hook("/hook", "1"))
+        refusals["websocket"] = "webSocketNodeVerifyClient"
+        assert await machine.get(url) == "1"
+        refusals["http"] = "httpNodeMiddleware"
+        async with machine.session.get(url) as response:
+            assert response.status == 503
+            assert "VGD_HTTP_PORT" in await response.text()
+
+
 async def test_each_space_of_a_hub_has_a_port_of_its_own(machine):
     urls = {}
     for name in ("ada", "ben"):
