@@ -45,6 +45,8 @@ ETCD_TEST = """
 DASK_TESTS = "services/security/test_dask_roles.py integration/test_preload.py"
 """These must pass with a new release of Dask before its upper bound is raised."""
 
+HUB_SERVICE = "vgd_kernel.features.hub.web_service.__main__"
+
 LOWEST = {
     "": KERNEL_TESTS,
     "ai arrow dashboard mesh nodejs notify ocr serving sql tables telemetry": """
@@ -139,6 +141,8 @@ def test_the_lowest_versions_work(extras, wheel, tmp_path):
         run_main_job(programs, tmp_path)
     if "gateway" in extras:
         install(programs, *frozen(programs), "dask-gateway-server==2026.3.0")
+        # JupyterHub 5 gives a service 10 seconds to start, and uv, unlike pip, compiles nothing.
+        call(programs / "python", "-c", f"import {HUB_SERVICE}", cwd=tmp_path)
     run_tests(programs, LOWEST[extras])
     if "mesh" in extras:
         run_tests(programs, ETCD_TEST)
