@@ -1,13 +1,19 @@
 """The canvas of a flow: what the browser asks and commands, and what it is told."""
 
+import datetime
+import json
 import queue
 import threading
 from contextlib import closing
 
+import pandas as pd
 import pytest
 
 from vgd_kernel import Flow
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook.canvas_backend import CanvasBackend
+from vgd_kernel.services.inspection.value_edits import with_edits
+from vgd_kernel.services.inspection.value_requests import whole_text
 
 
 class Browser:
@@ -120,6 +126,45 @@ def test_a_breakpoint_is_set_before_the_run_and_holds_its_first_message(flow, br
     browser.ask("debug.resume")
     flow.live.wait()
     assert flow.live.values("out") == [2, 50]
+
+
+def edit_held(flow, browser, payload, change):
+    """Pause a message, change its JSON as the editor does, and return the payload that arrives."""
+    browser.ask("debug.set", node="out")
+    flow.run().send("start", {"payload": payload})
+    hit = browser.find(lambda f: f["kind"] == "live" and f.get("debugger", {}).get("held"))
+    (held,) = hit["debugger"]["held"]
+    draft = json.loads(browser.ask("value.text", ref=held["ref"], path=["msg"]))
+    change(draft["payload"])
+    browser.ask("debug.edit", held=held["id"], msg=draft)
+    browser.ask("debug.clear")
+    flow.live.wait()
+    (arrived,) = flow.live.values("out")
+    return arrived
+
+
+def test_editing_a_held_message_keeps_what_json_cannot_show(flow, browser):
+    table = pd.DataFrame({"n": range(500)})
+    day = datetime.date(2026, 3, 1)
+    payload = {"table": table, "days": [day, day], 7: day, "on": True, "gone": 1}
+
+    def change(draft):
+        draft["on"] = 1
+        draft["days"].insert(0, "never")
+        del draft["gone"]
+
+    arrived = edit_held(flow, browser, payload, change)
+    assert arrived.pop("table").equals(table)
+    assert arrived == {"days": ["never", day, day], 7: day, "on": 1}
+    assert arrived["on"] is not True
+
+
+def test_a_held_table_cannot_be_edited_as_its_first_rows():
+    message = {"payload": pd.DataFrame({"n": range(500)})}
+    draft = json.loads(whole_text(message))
+    draft["payload"]["data"][0] = [-1]
+    with pytest.raises(FlowError, match=r"msg\.payload is a DataFrame, which cannot be edited"):
+        with_edits(message, draft)
 
 
 def test_what_is_held_can_be_dropped_and_a_breakpoint_removed(flow, browser):

@@ -12,9 +12,9 @@ from vgd_kernel.engine.debugging.debugger import HeldMessage, Place, compile_con
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.message import clone
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
+from vgd_kernel.services.inspection.value_edits import with_edits
 from vgd_kernel.toolkit.values.expressions import Language
 from vgd_kernel.toolkit.values.preview import preview
-from vgd_kernel.toolkit.values.serialize import from_jsonable
 
 MAX_SHOWN = 50
 """Held messages that a state lists; the others are counted."""
@@ -72,7 +72,7 @@ class Breakpoints:
             "debug.step": lambda: self._do("step"),
             "debug.resume": lambda: self._do("resume"),
             "debug.drop": lambda held: self._do("drop", held),
-            "debug.edit": lambda held, msg: self._do("edit", held, from_jsonable(msg)),
+            "debug.edit": self.edit,
         }
 
     def state(self) -> dict[str, Any]:
@@ -134,6 +134,13 @@ class Breakpoints:
         if run is not None:
             run.debugger.clear()
         return self._changed()
+
+    def edit(self, held: int, msg: Any) -> dict[str, Any]:
+        """Change a held message to match its edited JSON."""
+        run = self._run()
+        waiting = () if run is None else run.debugger.held()
+        original = next((each.msg for each in waiting if each.id == held), {})
+        return self._do("edit", held, with_edits(original, msg))
 
     def _do(self, action: str, *args: Any) -> dict[str, Any]:
         run = self._run()
