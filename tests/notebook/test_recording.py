@@ -115,3 +115,19 @@ def test_a_replay_runs_javascript_that_needs_an_isolate():
         run.send("start", 1)
         assert run.wait()
         assert not recording.replay().differences(recording)
+
+
+def test_a_replay_waits_for_table_steps_and_reads_the_files_of_the_flow(tmp_path):
+    (tmp_path / "sales.csv").write_text("units\n10\n50\n70\n")
+    built = Flow("sales")
+    table = built.inject(name="start").read_table("sales.csv")
+    table.filter_rows("units > 40", name="large").debug(name="out")
+    built.save(tmp_path / "sales.flow.json")
+    flow = Flow.load(tmp_path / "sales.flow.json")
+    with flow.run() as run, flow.record() as recording:
+        run.send("start", 1)
+        assert run.wait()
+
+    again = recording.replay()
+    assert [msg["payload"]["units"].tolist() for msg in again.of("out")] == [[50, 70]]
+    assert not again.differences(recording)

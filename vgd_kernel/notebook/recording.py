@@ -8,7 +8,9 @@ from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Self, overload
 
+from vgd_kernel.engine import RunOptions
 from vgd_kernel.engine.debugging.recording import Delivery, Moment, Recording
+from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.model import FlowDocument, Message
 from vgd_kernel.model.document.cases import FlowCase, add_case, parse_case
 from vgd_kernel.model.errors import FlowError, FlowSyntaxError
@@ -101,7 +103,8 @@ class FlowRecording(Sequence[Delivery]):
         from vgd_kernel.testing.replay import replay
 
         document = FlowDocument((self.flow if flow is None else flow).entries())
-        again = replay(self.stop().data, document, self.flow.registry)
+        folder = RunFolder.of_file(self.flow.anchor_file(), shares_modules=True)
+        again = replay(self.stop().data, document, self.flow.registry, RunOptions(folder=folder))
         return FlowRecording(self.flow, engine_loop().wait(again, timeout_s=None))
 
     def differences(self, other: FlowRecording) -> Mapping[str, tuple[str, ...]]:
@@ -130,7 +133,7 @@ class FlowRecording(Sequence[Delivery]):
         return case
 
     def show(self) -> None:
-        """Show the recording on the canvas, to step through it in the Recording panel."""
+        """Make this the recording that the canvas's *Recording and replay* panel opens."""
         recording = self.stop().data
         engine_loop().call(self.flow.inspection.recordings.show, recording)
 

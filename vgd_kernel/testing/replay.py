@@ -11,6 +11,7 @@ from vgd_kernel.model.document.cases import ALWAYS_IGNORED, Expected, compare
 from vgd_kernel.model.message import clone
 from vgd_kernel.testing.clock import VirtualClock
 from vgd_kernel.testing.engines import engines
+from vgd_kernel.testing.stepping import advance, settle
 from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 
@@ -46,11 +47,11 @@ async def replay(
     try:
         recorder = run.record(limit=max(1, 10 * len(recording)))
         for delivery in inputs:
-            await clock.advance(delivery.time_s - clock.now())
+            await advance(run, clock, delivery.time_s - clock.now())
             run.send(delivery.node, clone(delivery.msg))
-        await clock.settle()
+        await settle(run, clock)
         while not await run.idle(0) and clock.next_s is not None:
-            await clock.advance(clock.next_s - clock.now())
+            await advance(run, clock, clock.next_s - clock.now())
         return recorder.stop()
     finally:
         await run.stop()

@@ -26,6 +26,7 @@ from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import Message, clone
 from vgd_kernel.model.registry import Registry, installed
 from vgd_kernel.testing.clock import EPOCH_S, VirtualClock
+from vgd_kernel.testing.stepping import advance, settle
 from vgd_kernel.toolkit.telemetry.events import Event, LogRecord
 from vgd_kernel.toolkit.values.serialize import from_jsonable
 
@@ -36,10 +37,6 @@ TOLERATED = frozenset(
     }
 )  # fmt: skip
 """The problems that a case tolerates, such as a missing package or a dangling wire."""
-
-GRACE_S = 0.25
-"""The longest real wait for a thread or request before the next timer fires. The work may be
-waiting for that timer, which cannot be detected."""
 
 MAX_VIRTUAL_S = 86_400.0
 """The virtual time after which a case without ``within_s`` stops despite pending timers."""
@@ -230,12 +227,12 @@ class _CaseRunner:
                 self.arrived[node] = []
                 run.tap(node, partial(self._take, node))
             for node, step in zip(inputs, case.given, strict=True):
-                await self._advance(run, step.after_s)
+                await advance(run, self.clock, step.after_s)
                 run.inject(node, from_jsonable(step.msg))
             if case.within_s is None:
                 await self._until_idle(run)
             else:
-                await self._advance(run, case.within_s)
+                await advance(run, self.clock, case.within_s)
         finally:
             await run.stop()
         return [*self._differences(zip(expected, case.expect, strict=True)), *self._errors()]
@@ -248,25 +245,13 @@ class _CaseRunner:
             where = f'node "{event.name or event.node}": ' if event.node else ""
             self.errors.append(f"{where}{event.text}")
 
-    async def _advance(self, run: Run, seconds: float) -> None:
-        until_s = self.clock.now() + seconds
-        await self._settle(run)
-        while self.clock.ring_next(until_s):
-            await self._settle(run)
-
     async def _until_idle(self, run: Run) -> None:
         until_s = self.clock.now() + MAX_VIRTUAL_S
-        await self._settle(run)
+        await settle(run, self.clock)
         while not await run.idle(0):
             if not self.clock.ring_next(until_s):
                 return
-            await self._settle(run)
-
-    async def _settle(self, run: Run) -> None:
-        """Let the flow run as far as it can without advancing the clock."""
-        await self.clock.settle()
-        await run.settled(None if self.clock.next_s is None else GRACE_S)
-        await self.clock.settle()
+            await settle(run, self.clock)
 
     def _differences(self, pairs: Iterable[tuple[str, Expected]]) -> list[str]:
         return [
