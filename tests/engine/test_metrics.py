@@ -56,6 +56,22 @@ async def test_an_asynchronous_handler_is_timed_to_its_end(flow, node):
     assert metrics.p50_us >= 9000
 
 
+async def test_waiting_counts_in_the_share_of_time_but_not_of_cpu(flow, node, stopwatch):
+    def wait(ctx):
+        async def receive(msg):
+            await asyncio.sleep(0.2)
+
+        return receive
+
+    entries = [node("busy", "waits", type="code"), node("waits", type="code")]
+    async with flow(entries, code={"busy": stopwatch.slow, "waits": wait}) as bench:
+        await bench.send("busy", {})
+        busy, waits = (bench.run.metrics()[id] for id in ("busy", "waits"))
+    assert busy.cpu_share > waits.cpu_share
+    assert waits.time_share > busy.time_share
+    assert waits.time_share + busy.time_share == pytest.approx(1)
+
+
 async def test_bytes_are_those_of_the_messages(flow, node):
     async with flow([node("a", "b"), node("b")]) as bench:
         await bench.send("a", *({"payload": "x" * 10_000} for _ in range(3)))

@@ -187,7 +187,8 @@ describe('the overlay of a run', () => {
       p50_us: 8,
       p99_us: 4200,
       timed: 100,
-      cpu_share: 0.62,
+      cpu_share: 0.01,
+      time_share: 0.62,
       ports: [{ rate: 1234 }]
     };
     const textAfter = (timed: number): string => {

@@ -168,6 +168,7 @@ class NodeMetrics:
         cpu_s: The estimated time that its handlers and timers have occupied the run, in seconds.
         cpu_share: Its fraction (0 to 1) of the time used by all nodes in the run.
         totals: The node's own counters, such as a model's tokens and cost.
+        time_share: Like ``cpu_share``, but with the time in threads and waiting for I/O.
     """
 
     received: int
@@ -182,6 +183,7 @@ class NodeMetrics:
     cpu_share: float
     ports: tuple[PortMetrics, ...]
     totals: Mapping[str, float] = field(default_factory=dict)
+    time_share: float = 0.0
 
     def to_json(self) -> dict[str, Any]:
         attributes = asdict(self)
@@ -193,6 +195,14 @@ class NodeMetrics:
 class _Reading:
     time_s: float
     counts: Mapping[str, NodeCounters]
+
+
+@dataclass(frozen=True, slots=True)
+class _Total:
+    """The time of all nodes of a run."""
+
+    cpu_s: float
+    elapsed_s: float
 
 
 class Metrics:
@@ -220,9 +230,13 @@ class Metrics:
         counts, now_s = self._count() if counts is None else dict(counts), self._now()
         before = self._baseline(_Reading(now_s, counts))
         seconds = max(now_s - before.time_s, 1e-9)
-        total_s = sum(node.samples.cpu_s for node in self._nodes.values() if node.samples)
+        measured = [node.samples for node in self._nodes.values() if node.samples]
+        total = _Total(
+            cpu_s=sum(samples.cpu_s for samples in measured),
+            elapsed_s=sum(samples.elapsed_s for samples in measured),
+        )
         return {
-            id: self._of_node(self._nodes[id], counts[id], before.counts.get(id), seconds, total_s)
+            id: self._of_node(self._nodes[id], counts[id], before.counts.get(id), seconds, total)
             for id in (self._nodes if ids is None else ids)
         }
 
@@ -246,7 +260,7 @@ class Metrics:
         counted: NodeCounters,
         before: NodeCounters | None,
         seconds: float,
-        total_s: float,
+        total: _Total,
     ) -> NodeMetrics:
         samples = node.samples or _NONE
         times = samples.times
@@ -260,9 +274,10 @@ class Metrics:
             timed=times.total,
             bytes=int(samples.mean_bytes * counted.received),
             cpu_s=samples.cpu_s,
-            cpu_share=samples.cpu_s / total_s if total_s else 0.0,
+            cpu_share=samples.cpu_s / total.cpu_s if total.cpu_s else 0.0,
             ports=tuple(self._ports(node, counted, before, seconds)),
             totals=dict(samples.totals),
+            time_share=samples.elapsed_s / total.elapsed_s if total.elapsed_s else 0.0,
         )
 
     def _ports(

@@ -75,6 +75,11 @@ class Samples:
         self.totals: dict[str, float] = {}
 
     @property
+    def elapsed_s(self) -> float:
+        """The seconds that its handlers took, including threads and waiting for I/O."""
+        return self.times.sum_s if self.waits else self.cpu_s
+
+    @property
     def mean_bytes(self) -> float:
         return self.bytes / self.sized if self.sized else 0.0
 

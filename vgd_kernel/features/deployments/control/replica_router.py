@@ -236,7 +236,7 @@ async def _ask_for_data(copies: Mapping[str, Link], question: str, args: Json) -
 MAX_REPLICAS = 1024
 """The most replicas that a ``ref`` can distinguish while remaining a JavaScript safe integer."""
 
-_MAX_METRICS = frozenset({"p50_us", "p99_us", "max_us", "cpu_share"})
+_MAX_METRICS = frozenset({"p50_us", "p99_us", "max_us", "cpu_share", "time_share"})
 """Metrics that take the maximum across replicas; the others are summed."""
 
 _PORTS = frozenset({"ports"})
