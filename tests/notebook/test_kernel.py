@@ -139,6 +139,11 @@ def test_the_command_line_runs_in_a_cell(kernel: BlockingKernelClient, tmp_path:
     assert execute(kernel, "print(1)")[0] == "1\n"
 
 
+def test_a_command_that_needs_an_event_loop_runs_in_a_cell(kernel: BlockingKernelClient) -> None:
+    printed, _ = execute(kernel, "%vgd sandbox status --json")
+    assert "level" in json.loads(printed)
+
+
 def test_commands_know_the_flows_of_the_notebook(kernel: BlockingKernelClient) -> None:
     execute(kernel, "%%flow halves\ndef half(number):\n    return number / 2\n")
     printed, shown = execute(kernel, "%vgd run halves --inject start=8 --until-idle")

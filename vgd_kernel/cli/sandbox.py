@@ -1,7 +1,6 @@
 """``vgd sandbox``: show this machine's sandbox level, and view or change a flow's grants."""
 
 import argparse
-import asyncio
 import json
 from dataclasses import asdict
 from pathlib import Path
@@ -13,6 +12,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.confinement.config import PLACES
 from vgd_kernel.services.confinement.layers import level_of, refusal
 from vgd_kernel.settings import read_settings, whole_environment
+from vgd_kernel.system.tasks import run_blocking
 from vgd_kernel.toolkit.security.confinement import LEVEL_TEXTS, TRUSTED, Policy
 
 NAME = "sandbox"
@@ -100,7 +100,7 @@ def _status(arguments: argparse.Namespace) -> int:
 
     settings = read_settings(Path.cwd()).sandbox
     sandboxes = ForkedSandboxes(whole_environment(), bubblewrap=settings.sandbox_bubblewrap)
-    layers = asyncio.run(sandboxes.layers())
+    layers = run_blocking(sandboxes.layers())
     level = level_of(layers)
     places = [place for place in PLACES if settings.policy(place).confined]
     policy = settings.policy(places[0]) if places else TRUSTED

@@ -1,7 +1,6 @@
 """``vgd test FILE...``: run the test cases of flows."""
 
 import argparse
-import asyncio
 import json
 from collections.abc import Mapping
 from pathlib import Path
@@ -11,6 +10,7 @@ from vgd_kernel.cli import durations
 from vgd_kernel.cli.files import flow_file, read_flow
 from vgd_kernel.cli.shutdown import ensure_exit
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.system.tasks import run_blocking
 from vgd_kernel.testing import CaseResults, run_cases
 from vgd_kernel.testing.run_case import CASE_TIMEOUT_S
 
@@ -38,7 +38,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the cases and print a line for each. Returns 1 if one fails."""
-    return asyncio.run(_run(arguments))
+    return run_blocking(_run(arguments))
 
 
 async def _run(arguments: argparse.Namespace) -> int:

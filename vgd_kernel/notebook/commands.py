@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Mapping
-from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from vgd_kernel.cli import remote
@@ -18,11 +17,8 @@ from vgd_kernel.notebook.flow import Flow
 from vgd_kernel.notebook.server import connect
 from vgd_kernel.system.paths import split_command
 
-LONG_RUNNING = frozenset({"serve", "worker"})
+LONG_RUNNING = frozenset({"operator", "serve", "worker"})
 """Commands that run until they are stopped, so a cell would never finish."""
-
-OWN_LOOP = frozenset({"ca", "test"})
-"""Commands that start an asyncio loop, and so need a separate thread in a kernel."""
 
 
 class Commands:
@@ -62,11 +58,7 @@ class Commands:
             )
             return
         with remote.talking_to(lambda: connect().place):
-            if words[0] in OWN_LOOP:
-                with ThreadPoolExecutor(1) as thread:
-                    thread.submit(main, words).result()
-            else:
-                main(words)
+            main(words)
 
     def _flow(self, name: str) -> Flow:
         flow = self.flows().get(name)

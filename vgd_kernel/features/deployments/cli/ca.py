@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import asyncio
 import json
 import re
 import socket
@@ -15,6 +14,7 @@ from vgd_kernel.cli import durations
 from vgd_kernel.cli.remote import print_rows, take_json
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.security.names import ROLES
+from vgd_kernel.system.tasks import run_blocking
 
 NAME = "ca"
 HELP = "manage certificates and join tokens for other machines"
@@ -73,7 +73,7 @@ def run(arguments: argparse.Namespace) -> int:
     if arguments.part == "join":
         from vgd_kernel.features.deployments.enrollment import join
 
-        joined = asyncio.run(
+        joined = run_blocking(
             join(arguments.invitation, identity_folder(settings), mesh=settings.mesh)
         )
         text = f"this machine is the {joined.peer} ({joined.folder})"

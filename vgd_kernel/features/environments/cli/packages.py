@@ -1,7 +1,6 @@
 """``vgd packages``: install a flow's Python packages, or delete unused environments."""
 
 import argparse
-import asyncio
 from functools import partial
 from pathlib import Path
 
@@ -10,6 +9,7 @@ from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.local import LocalEnvironments
 from vgd_kernel.settings import read_settings
+from vgd_kernel.system.tasks import run_blocking
 
 NAME = "packages"
 HELP = "install the Python packages that a flow declares, or delete unused ones"
@@ -37,6 +37,6 @@ def run(arguments: argparse.Namespace) -> int:
         return 0
     entries, note = read_flow(arguments.file).entries(), partial(say, error=True)
     work = LocalEnvironments(cache).install(entries, note, upgrade=arguments.upgrade)
-    for name, version in asyncio.run(work).items():
+    for name, version in run_blocking(work).items():
         say(f"{name}=={version}")
     return 0
