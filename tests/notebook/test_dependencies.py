@@ -9,7 +9,9 @@ import os
 import sqlite3
 import sys
 import time
+import urllib.parse
 import xml.dom.minidom as dom
+import xml.etree.ElementTree
 from collections import Counter as Counted
 from collections.abc import Callable
 from math import sqrt
@@ -114,6 +116,16 @@ def test_imports_constants_functions_and_classes_are_taken_along() -> None:
     ]
     order = ("class Money:", "@functools.cache\ndef rate(", "def euros(", "def handle(msg: ")
     assert sorted(order, key=rest.index) == list(order)
+
+
+def reads_xml(msg):
+    root = xml.etree.ElementTree.fromstring(urllib.parse.unquote(msg["payload"]))
+    return {"payload": os.path.basename(root.text)}  # noqa: PTH119 - `os.path` is no submodule
+
+
+def test_submodules_are_imported_by_their_full_names() -> None:
+    head = function_code(reads_xml).partition("\n\n")[0]
+    assert head.splitlines() == ["import os", "import urllib.parse", "import xml.etree.ElementTree"]
 
 
 def test_names_of_its_own_are_not_looked_for_in_the_notebook() -> None:

@@ -182,6 +182,9 @@ class Dependencies:
         """Like `take`, for the names that a definition uses."""
         names = used_by(source) | {name for name in queried_by(source) if name in namespace}
         self.take(names, namespace)
+        for module in _submodules_used(source, self._values, names):
+            self._imports.pop(f"import {module.partition('.')[0]}", None)  # the next binds it too
+            self._imports[f"import {module}"] = None
         if source.startswith(("def ", "async ", "class ", "@")):
             self._users.append(source)
 
@@ -267,6 +270,23 @@ class Dependencies:
             if getattr(sys.modules.get(module), own, None) is value:
                 return f"from {module} import {own}" + (f" as {name}" if own != name else "")
         return ""
+
+
+def _submodules_used(source: str, values: Mapping[str, Any], free: Container[str]) -> set[str]:
+    """Return the submodules that code names in full, such as ``urllib.request``.
+
+    ``import urllib.request`` binds only ``urllib``, and importing that does not load the submodule.
+    """
+    used = set()
+    for attribute in ast.walk(parse_python(source)):
+        if isinstance(attribute, ast.Attribute):
+            dotted = ast.unparse(attribute)
+            top = dotted.partition(".")[0]
+            is_package = top in free and values.get(top) is sys.modules.get(top)
+            # The comparison excludes aliases such as `os.path`, which the package sets itself.
+            if is_package and getattr(sys.modules.get(dotted), "__name__", None) == dotted:
+                used.add(dotted)
+    return {name for name in used if not any(other.startswith(f"{name}.") for other in used)}
 
 
 def refused(function: str, seen: str, expected: str, action: str) -> FunctionCodeError:
