@@ -94,6 +94,18 @@ def test_an_edited_call_keeps_its_job_after_a_restart(session):
     assert [file.name for file in Path().glob("*.flow.json")] == ["rides.flow.json"]
 
 
+def test_parameters_from_the_form_stay_unless_the_call_has_set_some(session):
+    session.run('flow.schedule("0 6 * * *")')
+    (id,) = session.jobs()
+    session.client.change_job(id, parameters={"city": "Oslo"})
+    session.run('flow.schedule("0 7 * * *")')
+    assert session.jobs()[id]["parameters"] == {"city": "Oslo"}
+    session.run('flow.schedule("0 7 * * *", parameters={"city": "Bergen"})')
+    assert session.jobs()[id]["parameters"] == {"city": "Bergen"}
+    session.run('flow.schedule("0 7 * * *")')
+    assert session.jobs()[id]["parameters"] == {}
+
+
 def test_a_deleted_job_is_created_again(session):
     source = 'flow.save("own.flow.json"); vgd.schedule("own.flow.json", 60)'
     session.run(source)

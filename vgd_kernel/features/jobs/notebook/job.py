@@ -105,12 +105,10 @@ def plan_of(
 ) -> dict[str, Any]:
     """Return the fields of a job, except its target, for these arguments of `schedule`."""
     _check_setting_names(fields)
-    return dict(
-        trigger=trigger_of(when, timezone, into),
-        parameters=dict(parameters or {}),
-        name=name,
-        **_job_settings(fields),
-    )
+    plan = dict(trigger=trigger_of(when, timezone, into), name=name, **_job_settings(fields))
+    if parameters is not None:  # otherwise an update keeps those that were entered in the form
+        plan["parameters"] = dict(parameters)
+    return plan
 
 
 def scheduled(status: Mapping[str, Any], space: str) -> Job:

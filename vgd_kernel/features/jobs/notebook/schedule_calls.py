@@ -72,7 +72,7 @@ class ScheduleCall:
         self._settings = sorted(plan)
         self._has_name, self._has_file = bool(plan["name"]), bool(Path(targets[0]).suffix)
         self._targets = {digest(json.dumps(each, ensure_ascii=False)) for each in targets}
-        arguments = plan["name"], targets[0], plan["parameters"], plan["trigger"]
+        arguments = plan["name"], targets[0], plan.get("parameters", {}), plan["trigger"]
         texts = [json.dumps(each, default=repr, ensure_ascii=False) for each in arguments]
         self._arguments = [digest(text) for text in texts]
         words = Counter(_WORD.findall(cell.source))
