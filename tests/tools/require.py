@@ -21,11 +21,16 @@ def missing() -> list[str]:
     text = (
         subprocess.run([node, "--version"], capture_output=True, text=True).stdout if node else ""
     )
-    major = re.match(r"v(\d+)", text)
-    if major is None or int(major[1]) < 20 or shutil.which("npm") is None:
+    if not is_supported_node(text) or shutil.which("npm") is None:
         seen = text.strip() or "no Node.js"
-        found.append(f"Node.js 20 or newer with npm is required (found {seen}). Install both.")
+        found.append(f"Node.js 20.19+ or 22.12+ with npm is required (found {seen}). Install both.")
     return found
+
+
+def is_supported_node(version: str) -> bool:
+    """Return whether the build tools run on it. On others, npm silently skips their binaries."""
+    numbers = tuple(int(number) for number in re.findall(r"\d+", version))
+    return (20, 19) <= numbers < (21,) or numbers >= (22, 12)
 
 
 if __name__ == "__main__":
