@@ -138,6 +138,8 @@ def test_a_notebook_is_scheduled_and_run_once(client, tmp_path, capsys, monkeypa
     done = asyncio.run(starter.run("report", {}, offered={"n": 3, "m": 4}))
     assert (tmp_path / done.output).exists()
     assert client.runs(job["id"])[0]["parameters"] == {"n": 3}
+    with pytest.raises(FlowError, match="would replace with a variable or a secret"):
+        asyncio.run(starter.run("report", {}, offered={"n": "${secret:db}"}))
     with pytest.raises(FlowError, match=r"Job 'weekly' was not found. Available jobs: report"):
         asyncio.run(starter.run("weekly", {}))
 

@@ -133,6 +133,20 @@ async def test_a_trigger_passes_a_secret_by_reference(tmp_path, target):
         assert platform.secrets.resolve_variables(run.parameters) == {"db_password": "Zq7-event"}
 
 
+@pytest.mark.asyncio
+@pytest.mark.parametrize("value", ["${secret:db}", "$(HOME)", {"city": ["in ${API_KEY}"]}])
+async def test_a_message_that_names_a_secret_or_variable_starts_no_run(tmp_path, value):
+    tab = {"id": "tab", "type": "tab", "env": [{"name": "city", "type": "str"}]}
+    (tmp_path / "weekly.flow.json").write_text(json.dumps([tab]))
+    trigger = {"kind": "topic", "topic": "cities", "parameter": "city"}
+    async with run_platform(tmp_path) as platform:
+        made = await platform[Schedule].create({"target": "weekly.flow.json", "trigger": trigger})
+        await platform[Schedule].trigger_topic("cities", value)
+        (run,) = await platform[Schedule].runs(made.id)
+    assert run.state == "skipped"
+    assert "would replace with a variable or a secret" in run.error
+
+
 @pytest.mark.parametrize("value", ['Zq7p@ss w\\rd&"x', "Zq7Tr0ub&dor'3<", "Zq7" + "f3a9c1d2" * 8])
 def test_a_secret_is_masked_where_a_table_escapes_or_shortens_it(value):
     table, mask = pd.DataFrame({"k": [value, "north"]}), Mask()

@@ -91,6 +91,7 @@ def new_run(
     cause: str = "schedule",
     value: Any = None,
     after: JobRun | None = None,
+    refusal: str = "",
 ) -> JobRun:
     """Return a queued run, or a skipped one if the job has too many already.
 
@@ -101,11 +102,12 @@ def new_run(
         cause: Why it runs.
         value: The event's value, for the parameter that the trigger names.
         after: The upstream run, whose due time and backfill it shares.
+        refusal: Why the event cannot be accepted, if it cannot.
     """
     due = {"due_time": due_text(job, scheduled)}
     if after is not None:
         due = after.model_dump(include={"due_time", "due_parameter", "backfill"})
-    reason = "" if due.get("backfill") else _refusal(job, busy, limits)
+    reason = refusal or ("" if due.get("backfill") else _refusal(job, busy, limits))
     if reason:
         return _skipped_run(job, scheduled, reason, id).model_copy(update=due)
     parameters = dict(job.parameters)

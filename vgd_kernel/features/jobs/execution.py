@@ -12,6 +12,7 @@ from vgd_kernel.features.jobs.histories import trim_histories
 from vgd_kernel.features.jobs.launcher import RunLauncher, reason_of
 from vgd_kernel.features.jobs.model import Job, JobRun, Progress, RunState
 from vgd_kernel.features.jobs.notifier import Notifier, notices
+from vgd_kernel.features.jobs.outside_values import message_refusal
 from vgd_kernel.features.jobs.run_queue import QueuedRun, RunQueue
 from vgd_kernel.features.jobs.running.parameters import failure_of
 from vgd_kernel.features.jobs.store.jobs import JobTable
@@ -367,6 +368,7 @@ class Execution:
                     cause=cause,
                     value=self._launcher.event_value(job, value),
                     after=after,
+                    refusal=message_refusal(job, value),
                     busy=self.line.busy(job.id),
                     limits=self._limits,
                 ),

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.engine.reporting.tracer import current_trace
 from vgd_kernel.features.jobs.model import ENDED
 from vgd_kernel.features.jobs.notebook_secrets import RESULTS_PLACE
+from vgd_kernel.features.jobs.outside_values import check_values
 from vgd_kernel.features.jobs.running.results import masked_names
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.registry import installed
@@ -65,6 +66,7 @@ class ServerJobs:
         if form["parameters"] is not None:
             known = {each["name"] for each in form["parameters"]}
             accepted = {name: value for name, value in offered.items() if name in known}
+        check_values({name: value for name, value in accepted.items() if name not in parameters})
         trace = current_trace()
         traceparent = trace.headers()["traceparent"] if trace else ""
         run = await asyncio.to_thread(
