@@ -5,13 +5,16 @@ from collections.abc import Hashable
 from typing import Any
 
 import numpy as np
-import onnxruntime
 
 from vgd_kernel.features.serving.errors import DataError, brief
 from vgd_kernel.features.serving.open_inference import array_of
 from vgd_kernel.features.serving.rows import Outputs, Rows, features_of, in_groups
 from vgd_kernel.features.serving.versions import Signature, Tensor
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.system.usage_reports import disable_onnx_reports
+
+disable_onnx_reports()
+import onnxruntime  # noqa: E402 - it must follow that call
 
 _WEIGHTS_FOLDER = "session.model_external_initializers_file_folder_path"
 _DATATYPES = {"float": "FP32", "double": "FP64", "float16": "FP16", "string": "BYTES"}
