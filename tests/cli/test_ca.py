@@ -5,8 +5,10 @@ import json
 import pytest
 
 from vgd_kernel.cli.main import main
+from vgd_kernel.features.deployments.own_authority import secure_space
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.security.identity import Identity
+from vgd_kernel.settings import read_settings
 
 
 @pytest.fixture(autouse=True)
@@ -31,6 +33,16 @@ def test_an_authority_is_made_issues_lists_and_revokes(state, tmp_path, capsys):
         ("server", "valid"),
         ("worker", "revoked"),
     ]
+
+
+def test_init_takes_over_the_authority_that_a_space_has_created(state, tmp_path):
+    secure_space(read_settings(tmp_path))
+    serial = Identity(state / "identity").peer.serial
+    secure_space(read_settings(tmp_path))
+    assert main(["ca", "init", "--domain", "other"]) == 2
+    assert main(["ca", "init"]) == 0
+    assert Identity(state / "identity").peer.serial == serial
+    assert main(["ca", "init"]) == 2
 
 
 def test_a_token_is_printed_as_the_command_that_uses_it(state, capsys):

@@ -15,6 +15,7 @@ from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 from typing import Any
 
+import distributed
 import httpx
 import psutil
 import pytest
@@ -108,6 +109,7 @@ def test_a_new_hub_keeps_spaces_apart_enforces_roles_confines_code_and_leaks_no_
     spaces_are_apart(month.folder, ada, eve)
     may_do_what_the_role_says(eve, "viewer", "@shared")
     code_in_flows_is_confined(month, ada)
+    only_a_space_can_use_its_scheduler(month, ada)
     an_operator_needs_no_administrator_and_a_guest_gets_no_home(month, month.log_in("ben"), ada)
     the_service_sends_the_mail(month, ada)
     no_secret_is_found(Day(month, ada, tmp_path_factory.mktemp("own")), eve, monkeypatch, capsys)
@@ -170,6 +172,14 @@ def the_hub_is_made(month: Month, variables: dict[str, str] | None = None) -> No
     assert re.search(r"^ben +operator +lab, plant", month.reader.follow("Add users"), re.M)
     with pytest.raises(httpx.HTTPStatusError, match="403"):
         month.log_in("stranger")
+
+
+def only_a_space_can_use_its_scheduler(month: Month, ada: Person) -> None:
+    """Every account can connect to loopback, and Dask runs the code of whoever it admits."""
+    address = month.space(ada, "@plant").cluster()["scheduler"]
+    assert address.startswith("tls://127.0.0.1:")
+    with pytest.raises(OSError, match="Timed out"):
+        distributed.Client(address.replace("tls://", "tcp://"), timeout=3)
 
 
 def a_worker_of_another_machine_comes_and_goes(month: Month, ada: Person) -> None:

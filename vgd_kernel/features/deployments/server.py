@@ -54,6 +54,13 @@ def open_trust(settings: Settings) -> Trust | None:
 def setup(platform: Platform) -> Hooks:
     """Provide `Deployments`; the option ``cluster`` replaces the one that the settings describe."""
     settings, root, folder = platform.settings, platform.root, platform.store.folder
+    # the spaces of a hub share one machine's ports, unless each is a pod
+    is_pod = "KUBERNETES_SERVICE_HOST" in whole_environment()
+    is_space = bool(settings.value("space_name")) and not is_pod
+    if is_space and not settings.cluster.scheduler:
+        from vgd_kernel.features.deployments.own_authority import secure_space  # loads cryptography
+
+        secure_space(settings)
     trust, mesh = open_trust(settings), settings.mesh
     cluster_id = "" if trust is None else platform.store.cluster_id()
     embedded = None
@@ -86,9 +93,6 @@ def setup(platform: Platform) -> Hooks:
         deployments.cluster.uplinks = controller.uplinks
     controller.leading.cluster_id = cluster_id
 
-    # the spaces of a hub share one machine's ports, unless each is a pod
-    is_pod = "KUBERNETES_SERVICE_HOST" in whole_environment()
-    is_space = bool(settings.value("space_name")) and not is_pod
     holders = PortHolders(ports_folder(settings))
     ports = Ports(settings.network, folder, root, holders, is_space=is_space)
     listen = settings.cluster.listen

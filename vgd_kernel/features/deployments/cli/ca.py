@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import argparse
 import json
-import re
-import socket
 import time
 from datetime import UTC, datetime
 from pathlib import Path
@@ -65,11 +63,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
+    from vgd_kernel.features.deployments.own_authority import authority_folder, initialize
     from vgd_kernel.services.security.authority import Authority
-    from vgd_kernel.settings import identity_folder, read_settings, security_folder
+    from vgd_kernel.settings import identity_folder, read_settings
 
     settings = read_settings(Path.cwd())
-    folder = security_folder(settings) / "authority"
+    folder = authority_folder(settings)
     if arguments.part == "join":
         from vgd_kernel.features.deployments.enrollment import join
 
@@ -80,9 +79,7 @@ def run(arguments: argparse.Namespace) -> int:
         _print_result(arguments, {"identity": str(joined.folder), "uri": joined.peer.uri}, text)
         return 0
     if arguments.part == "init":
-        authority = Authority.create(folder, domain=arguments.domain)
-        name = re.sub(r"[^A-Za-z0-9._-]", "-", socket.gethostname()).strip("-._")[:63] or "server"
-        identity = authority.issue(name, "server", identity_folder(settings))
+        identity = initialize(settings, arguments.domain)
         message = (
             f"Created the certificate authority in {folder}. This machine is the {identity.peer}.\n"
         )
