@@ -178,7 +178,7 @@ def only_a_space_can_use_its_scheduler(month: Month, ada: Person) -> None:
     """Every account can connect to loopback, and Dask runs the code of whoever it admits."""
     address = month.space(ada, "@plant").cluster()["scheduler"]
     assert address.startswith("tls://127.0.0.1:")
-    with pytest.raises(OSError, match="Timed out"):
+    with pytest.raises(OSError, match=r"closed|Timed out"):
         distributed.Client(address.replace("tls://", "tcp://"), timeout=3)
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.security.identity import KEY, Identity
 from vgd_kernel.settings import Settings, identity_folder, security_folder
+from vgd_kernel.toolkit.net.loopback import is_loopback
 
 _AUTOMATIC = "automatic"
 """This file marks an authority that a space has created, until `initialize` takes it over."""
@@ -43,6 +44,16 @@ def secure_space(settings: Settings) -> None:
     else:
         _issue_to_server(Authority.create(folder), settings)
         (folder / _AUTOMATIC).touch()
+
+
+def is_local_only(settings: Settings) -> bool:
+    """Return whether the authority only secures a space's own cluster, and admits no machines.
+
+    Such a space stays out of the mesh and opens no join port, even if the hub's settings ask that
+    of all spaces: they are meant for those that an admin has prepared, each with its own ports.
+    """
+    is_automatic = (authority_folder(settings) / _AUTOMATIC).exists()
+    return is_automatic and is_loopback(settings.cluster.listen)
 
 
 def authority_folder(settings: Settings) -> Path:

@@ -57,11 +57,15 @@ def setup(platform: Platform) -> Hooks:
     # the spaces of a hub share one machine's ports, unless each is a pod
     is_pod = "KUBERNETES_SERVICE_HOST" in whole_environment()
     is_space = bool(settings.value("space_name")) and not is_pod
-    if is_space and not settings.cluster.scheduler:
-        from vgd_kernel.features.deployments.own_authority import secure_space  # loads cryptography
+    cluster, mesh = settings.cluster, settings.mesh
+    if is_space and not cluster.scheduler and is_loopback(cluster.listen):
+        from vgd_kernel.features.deployments import own_authority  # loads cryptography
 
-        secure_space(settings)
-    trust, mesh = open_trust(settings), settings.mesh
+        own_authority.secure_space(settings)
+        if own_authority.is_local_only(settings):
+            cluster = cluster.model_copy(update={"join_address": ""})
+            mesh = mesh.model_copy(update={"mesh": "off"})
+    trust = open_trust(settings)
     cluster_id = "" if trust is None else platform.store.cluster_id()
     embedded = None
     if not settings.cluster.scheduler:
@@ -72,8 +76,7 @@ def setup(platform: Platform) -> Hooks:
     deployments = Deployments(
         platform.store,
         settings.cluster,
-        platform.options.get("cluster")
-        or DaskCluster(settings.cluster, embedded, trust, mesh, cluster_id),
+        platform.options.get("cluster") or DaskCluster(cluster, embedded, trust, mesh, cluster_id),
         journal_size=settings.store.journal_size,
         contexts=settings.context,
         root=root,
@@ -97,7 +100,7 @@ def setup(platform: Platform) -> Hooks:
     ports = Ports(settings.network, folder, root, holders, is_space=is_space)
     listen = settings.cluster.listen
     accepts_other_machines = not is_loopback(listen) or (
-        trust is not None and (is_wanted(mesh, listen) or bool(settings.cluster.join_address))
+        trust is not None and (is_wanted(mesh, listen) or bool(cluster.join_address))
     )
 
     async def move_secrets() -> None:

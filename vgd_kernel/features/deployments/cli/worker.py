@@ -355,6 +355,11 @@ def with_network(
         FlowError: The worker must dial out, but that is disabled or it has not joined a server.
     """
     if arguments.embedded:  # the settings are its server's
+        if options.identity is not None:
+            from vgd_kernel.features.deployments.own_authority import is_local_only
+
+            if is_local_only(settings):
+                options = replace(options, mesh=None)
         return replace(options, port=arguments.port or 0)
     from vgd_kernel.features.deployments.uplink.dialer import is_url
     from vgd_kernel.features.deployments.worker.worker_options import used_identity
