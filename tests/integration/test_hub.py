@@ -9,13 +9,14 @@ import json
 import re
 import shlex
 import sqlite3
+import ssl
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, suppress
 from pathlib import Path
+from socket import create_connection
 from typing import Any
 
-import distributed
 import httpx
 import psutil
 import pytest
@@ -178,8 +179,15 @@ def only_a_space_can_use_its_scheduler(month: Month, ada: Person) -> None:
     """Every account can connect to loopback, and Dask runs the code of whoever it admits."""
     address = month.space(ada, "@plant").cluster()["scheduler"]
     assert address.startswith("tls://127.0.0.1:")
-    with pytest.raises(OSError, match=r"closed|Timed out"):
-        distributed.Client(address.replace("tls://", "tcp://"), timeout=3)
+    without_certificate = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    without_certificate.check_hostname = False
+    without_certificate.verify_mode = ssl.CERT_NONE
+    with (
+        create_connection(("127.0.0.1", int(address.rpartition(":")[2])), 120) as plain,
+        suppress(ssl.SSLError, ConnectionError),
+        without_certificate.wrap_socket(plain) as connection,
+    ):
+        assert connection.recv(1) == b""  # a scheduler greets those that it admits
 
 
 def a_worker_of_another_machine_comes_and_goes(month: Month, ada: Person) -> None:
