@@ -138,10 +138,15 @@ def test_a_notebook_is_scheduled_and_run_once(client, tmp_path, capsys, monkeypa
     done = asyncio.run(starter.run("report", {}, offered={"n": 3, "m": 4}))
     assert (tmp_path / done.output).exists()
     assert client.runs(job["id"])[0]["parameters"] == {"n": 3}
-    with pytest.raises(FlowError, match="would replace with a variable or a secret"):
-        asyncio.run(starter.run("report", {}, offered={"n": "${secret:db}"}))
     with pytest.raises(FlowError, match=r"Job 'weekly' was not found. Available jobs: report"):
         asyncio.run(starter.run("weekly", {}))
+
+    tab = {"id": "tab", "type": "tab", "env": [{"name": "city", "type": "str"}]}
+    client.save_flow("cities.flow.json", [tab])
+    cities = client.create_job("cities.flow.json")["id"]
+    with pytest.raises(FlowError, match="would replace with a variable or a secret"):
+        asyncio.run(starter.run(cities, {}, offered={"city": "${secret:db}"}))
+    client.remove_job(cities)
 
     code, _, err = vgd("add", file, "--cron", "every day")
     assert (code, "Invalid cron expression 'every day'" in err) == (2, True)

@@ -12,6 +12,7 @@ from vgd_server.viewers import Mask
 
 from vgd_kernel import secret
 from vgd_kernel.features.jobs.model import FieldError, JobRun
+from vgd_kernel.features.jobs.outside_values import refusal_of
 from vgd_kernel.features.jobs.run_report import RunReport
 from vgd_kernel.features.jobs.running.masking import masked
 from vgd_kernel.features.jobs.running.notebook_process import _at_line, _line
@@ -145,6 +146,18 @@ async def test_a_message_that_names_a_secret_or_variable_starts_no_run(tmp_path,
         (run,) = await platform[Schedule].runs(made.id)
     assert run.state == "skipped"
     assert "would replace with a variable or a secret" in run.error
+
+
+@pytest.mark.parametrize(
+    ("target", "parameters"),
+    [
+        ("weekly.ipynb", {"line": "echo ${HOME}"}),
+        ("weekly.flow.json", {"payload": "echo ${HOME}"}),
+        ("weekly.flow.json", {"title": "Revenue $(000)"}),
+    ],
+)
+def test_text_that_no_run_replaces_is_accepted(target, parameters):
+    assert refusal_of(target, parameters) == ""
 
 
 @pytest.mark.parametrize("value", ['Zq7p@ss w\\rd&"x', "Zq7Tr0ub&dor'3<", "Zq7" + "f3a9c1d2" * 8])

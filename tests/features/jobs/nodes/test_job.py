@@ -40,11 +40,3 @@ def test_a_run_that_does_not_succeed_is_an_error_of_the_node(play: Play) -> None
     outcome = play("job", {}, {"job": "bad"}, {}, services=services)
     assert outcome.errors[0] == 'job "bad" failed'
     assert outcome.errors[1].startswith("No job is selected")
-
-
-def test_a_message_cannot_name_a_secret_of_the_job(play: Play) -> None:
-    starter = FakeStarter()
-    config = {"job": "nightly", "parameters": [{"p": "city", "v": "payload", "vt": "msg"}]}
-    outcome = play("job", config, {"payload": "${secret:db}"}, services={JobStarter: starter})
-    assert "would replace with a variable or a secret" in outcome.errors[0]
-    assert starter.asked == []

@@ -7,7 +7,6 @@ from typing import Any, ClassVar
 from pydantic import Field
 
 from vgd_kernel.features.jobs.nodes._steps import PARAMETERS_FORM, Values, compile_values, handler
-from vgd_kernel.features.jobs.outside_values import check_values
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Text
@@ -53,7 +52,6 @@ class Job(Node):
     def start(self, ctx: Context) -> Receive:
         starter = ctx.service(JobStarter)  # type: ignore[type-abstract]  # asked for by protocol
         values = compile_values(ctx, self.parameters)
-        constants = {row.p for row in self.parameters if row.vt in ("str", "json", "env")}
 
         async def perform(msg: Message, offered: dict[str, Any]) -> NotebookResult:
             job = str(msg.get("job") or self.job)
@@ -61,11 +59,9 @@ class Job(Node):
                 raise ExpressionError(
                     "No job is selected. Enter a job name or ID in the node, or set msg.job."
                 )
-            parameters = values(msg)
-            check_values({k: v for k, v in parameters.items() if k not in constants})
             return await starter.run(
                 job,
-                parameters,
+                values(msg),
                 offered=offered,
                 progress=lambda text: ctx.status("blue", "dot", text),
             )

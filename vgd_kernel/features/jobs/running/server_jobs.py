@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.engine.reporting.tracer import current_trace
 from vgd_kernel.features.jobs.model import ENDED
 from vgd_kernel.features.jobs.notebook_secrets import RESULTS_PLACE
-from vgd_kernel.features.jobs.outside_values import check_values
+from vgd_kernel.features.jobs.outside_values import refusal_of
 from vgd_kernel.features.jobs.running.results import masked_names
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.registry import installed
@@ -66,13 +66,15 @@ class ServerJobs:
         if form["parameters"] is not None:
             known = {each["name"] for each in form["parameters"]}
             accepted = {name: value for name, value in offered.items() if name in known}
-        check_values({name: value for name, value in accepted.items() if name not in parameters})
+        values = {**accepted, **parameters}
+        if reason := refusal_of(status["target"], values):
+            raise FlowError(reason)
         trace = current_trace()
         traceparent = trace.headers()["traceparent"] if trace else ""
         run = await asyncio.to_thread(
             client.run_job,
             id,
-            {**accepted, **parameters},
+            values,
             within=self._within,
             traceparent=traceparent,
         )
