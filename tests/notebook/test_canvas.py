@@ -128,6 +128,10 @@ def test_a_breakpoint_is_set_before_the_run_and_holds_its_first_message(flow, br
     assert flow.live.values("out") == [2, 50]
 
 
+class Own:
+    """An object that prints with its address."""
+
+
 def edit_held(flow, browser, payload, change):
     """Pause a message, change its JSON as the editor does, and return the payload that arrives."""
     browser.ask("debug.set", node="out")
@@ -146,7 +150,7 @@ def edit_held(flow, browser, payload, change):
 def test_editing_a_held_message_keeps_what_json_cannot_show(flow, browser):
     table = pd.DataFrame({"n": range(500)})
     day = datetime.date(2026, 3, 1)
-    payload = {"table": table, "days": [day, day], 7: day, "on": True, "gone": 1}
+    payload = {"table": table, "days": [day, day], 7: day, "on": True, "gone": 0, "own": Own()}
 
     def change(draft):
         draft["on"] = 1
@@ -155,6 +159,7 @@ def test_editing_a_held_message_keeps_what_json_cannot_show(flow, browser):
 
     arrived = edit_held(flow, browser, payload, change)
     assert arrived.pop("table").equals(table)
+    assert isinstance(arrived.pop("own"), Own)
     assert arrived == {"days": ["never", day, day], 7: day, "on": 1}
     assert arrived["on"] is not True
 
@@ -164,7 +169,26 @@ def test_a_held_table_cannot_be_edited_as_its_first_rows():
     draft = json.loads(whole_text(message))
     draft["payload"]["data"][0] = [-1]
     with pytest.raises(FlowError, match=r"msg\.payload is a DataFrame, which cannot be edited"):
-        with_edits(message, draft)
+        with_edits(message, json.loads(whole_text(message)), draft)
+
+
+def test_values_that_an_edit_only_moves_are_kept():
+    table = pd.DataFrame({"n": [-0.0] * 500})
+    first, second = (
+        datetime.datetime(2026, 3, 1, microsecond=n, tzinfo=datetime.UTC) for n in (1, 2)
+    )
+    day = datetime.date(2026, 3, 1)
+    message = {"table": table, "times": [first, second], "pair": [day, 1]}
+    shown = json.loads(whole_text(message))
+    assert shown["times"][0] == shown["times"][1]
+    edited = {
+        "renamed": shown["table"] | {"data": [[0]] * 200},  # a browser writes -0 as 0
+        "times": ["new", *shown["times"]],
+        "pair": shown["pair"][::-1],
+    }
+    result = with_edits(message, shown, edited)
+    assert result.pop("renamed") is table
+    assert result == {"times": ["new", first, second], "pair": [1, day]}
 
 
 def test_what_is_held_can_be_dropped_and_a_breakpoint_removed(flow, browser):

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import asdict, dataclass
 from typing import Any
 
@@ -13,6 +15,7 @@ from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.message import clone
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 from vgd_kernel.services.inspection.value_edits import with_edits
+from vgd_kernel.services.inspection.value_requests import whole_text
 from vgd_kernel.toolkit.values.expressions import Language
 from vgd_kernel.toolkit.values.preview import preview
 
@@ -140,7 +143,12 @@ class Breakpoints:
         run = self._run()
         waiting = () if run is None else run.debugger.held()
         original = next((each.msg for each in waiting if each.id == held), {})
-        return self._do("edit", held, with_edits(original, msg))
+        copy = original
+        if (cached := self._refs.get(held)) and cached[0] is original:
+            # The editor shows this copy, whose objects may print with other addresses.
+            with suppress(FlowError):
+                copy = self._values.find(cached[1], ("msg",))
+        return self._do("edit", held, with_edits(original, json.loads(whole_text(copy)), msg))
 
     def _do(self, action: str, *args: Any) -> dict[str, Any]:
         run = self._run()
