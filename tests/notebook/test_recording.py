@@ -131,3 +131,9 @@ def test_a_replay_waits_for_table_steps_and_reads_the_files_of_the_flow(tmp_path
     again = recording.replay()
     assert [msg["payload"]["units"].tolist() for msg in again.of("out")] == [[50, 70]]
     assert not again.differences(recording)
+
+
+def test_a_replay_ends_although_a_handler_does_not(flow, recording, monkeypatch):
+    monkeypatch.setattr("vgd_kernel.testing.replay.EXTRA_WAIT_S", 0.1)
+    flow["double"].set(code="import asyncio\nawait asyncio.Event().wait()")
+    assert set(recording.replay().differences(recording)) == {"out"}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from dataclasses import replace as with_changes
 
 from vgd_kernel.engine import RunOptions, start
@@ -13,6 +14,9 @@ from vgd_kernel.testing.clock import VirtualClock
 from vgd_kernel.testing.engines import engines
 from vgd_kernel.testing.stepping import advance, settle
 from vgd_kernel.toolkit.values.serialize import to_jsonable
+
+EXTRA_WAIT_S = 30.0
+"""How much longer than the recorded run a replay waits for threads and I/O, in total."""
 
 
 async def replay(
@@ -45,13 +49,16 @@ async def replay(
     virtual = with_changes(options, clock=clock, services={**engines(), **options.services})
     run = await start(FlowDocument(entries), registry or installed(), virtual)
     try:
+        # A handler may never end, or wait for a later input, so real work gets a limited time.
+        recorded_s = recording[-1].time_s if len(recording) else 0.0
+        deadline_s = time.monotonic() + EXTRA_WAIT_S + recorded_s
         recorder = run.record(limit=max(1, 10 * len(recording)))
         for delivery in inputs:
-            await advance(run, clock, delivery.time_s - clock.now())
+            await advance(run, clock, delivery.time_s - clock.now(), deadline_s)
             run.send(delivery.node, clone(delivery.msg))
-        await settle(run, clock)
+        await settle(run, clock, deadline_s)
         while not await run.idle(0) and clock.next_s is not None:
-            await advance(run, clock, clock.next_s - clock.now())
+            await advance(run, clock, clock.next_s - clock.now(), deadline_s)
         return recorder.stop()
     finally:
         await run.stop()

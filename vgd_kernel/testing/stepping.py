@@ -1,5 +1,8 @@
 """Moves a run through virtual time, and waits for its real work, such as threads, on the way."""
 
+import math
+import time
+
 from vgd_kernel.engine import Run
 from vgd_kernel.testing.clock import VirtualClock
 
@@ -8,16 +11,24 @@ GRACE_S = 0.25
 waiting for that timer, which cannot be detected."""
 
 
-async def advance(run: Run, clock: VirtualClock, seconds: float) -> None:
-    """Advance the clock, and let the run work before and after each timer."""
+async def advance(
+    run: Run, clock: VirtualClock, seconds: float, deadline_s: float = math.inf
+) -> None:
+    """Advance the clock, and let the run `settle` before and after each timer."""
     until_s = clock.now() + seconds
-    await settle(run, clock)
+    await settle(run, clock, deadline_s)
     while clock.ring_next(until_s):
-        await settle(run, clock)
+        await settle(run, clock, deadline_s)
 
 
-async def settle(run: Run, clock: VirtualClock) -> None:
-    """Let the flow run as far as it can without advancing the clock."""
+async def settle(run: Run, clock: VirtualClock, deadline_s: float = math.inf) -> None:
+    """Let the flow run as far as it can without advancing the clock.
+
+    Real work is awaited only until `time.monotonic` reaches ``deadline_s``.
+    """
     await clock.settle()
-    await run.settled(None if clock.next_s is None else GRACE_S)
+    wait_s = max(0.0, deadline_s - time.monotonic())
+    if clock.next_s is not None:
+        wait_s = min(wait_s, GRACE_S)
+    await run.settled(None if wait_s == math.inf else wait_s)
     await clock.settle()
