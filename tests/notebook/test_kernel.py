@@ -142,6 +142,7 @@ def test_the_command_line_runs_in_a_cell(kernel: BlockingKernelClient, tmp_path:
 def test_a_command_that_needs_an_event_loop_runs_in_a_cell(kernel: BlockingKernelClient) -> None:
     printed, _ = execute(kernel, "%vgd sandbox status --json")
     assert "level" in json.loads(printed)
+    assert "Use `!vgd run" in execute(kernel, "%vgd run a.flow.json --json")[0]
 
 
 def test_commands_know_the_flows_of_the_notebook(kernel: BlockingKernelClient) -> None:

@@ -12,7 +12,7 @@ from typing import Any
 
 from vgd_kernel.cli import remote
 from vgd_kernel.cli.main import main, make_parser
-from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.notebook.flow import Flow
 from vgd_kernel.notebook.server import connect
 from vgd_kernel.system.paths import split_command
@@ -57,6 +57,8 @@ class Commands:
                 "it in a terminal."
             )
             return
+        if words[0] == "run" and "--json" in words:
+            raise FlowError("In a cell, run has no --json. Use `!vgd run FILE --json`.")
         with remote.talking_to(lambda: connect().place):
             main(words)
 
