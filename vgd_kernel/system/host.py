@@ -108,3 +108,11 @@ def thread_stack_bytes() -> int:
         libc.pthread_attr_getstacksize(attributes, ctypes.byref(size))
         libc.pthread_attr_destroy(attributes)
     return size.value
+
+
+def disable_onnx_reports() -> None:
+    """Keep ONNX Runtime from sending usage reports to Microsoft. Call it before importing that.
+
+    It reads the variable once, as it initializes; its API would come too late for the first event.
+    """
+    os.environ.setdefault("ORT_DISABLE_TELEMETRY", "1")

@@ -11,7 +11,7 @@ from vgd_kernel.features.serving.open_inference import array_of
 from vgd_kernel.features.serving.rows import Outputs, Rows, features_of, in_groups
 from vgd_kernel.features.serving.versions import Signature, Tensor
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.system.usage_reports import disable_onnx_reports
+from vgd_kernel.system.host import disable_onnx_reports
 
 disable_onnx_reports()
 import onnxruntime  # noqa: E402 - it must follow that call

@@ -15,7 +15,7 @@ from vgd_kernel.features.documents.model import Document
 from vgd_kernel.features.documents.reading.context import ReadContext
 from vgd_kernel.features.documents.reading.layout import Layout, Line, Span
 from vgd_kernel.features.documents.reading.notation import join_hyphens
-from vgd_kernel.system.usage_reports import disable_onnx_reports
+from vgd_kernel.system.host import disable_onnx_reports
 from vgd_kernel.toolkit.python.libraries import install_command
 
 if TYPE_CHECKING:

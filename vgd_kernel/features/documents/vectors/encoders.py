@@ -27,7 +27,7 @@ from vgd_kernel.engine.lifecycle.gc_control import trim_memory
 from vgd_kernel.features.documents.model import EmbeddingChoice
 from vgd_kernel.features.documents.vectors.thread_limits import one_core
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.system.usage_reports import disable_onnx_reports
+from vgd_kernel.system.host import disable_onnx_reports
 from vgd_kernel.toolkit.values.well_formed import well_formed
 
 MAX_TOKENS = 512
