@@ -324,30 +324,23 @@ def save(element: Locator, name: str) -> None:
     image.save(NOTEBOOKS / "images" / f"{name}.png", optimize=True)
 
 
-REPORT_CELL = """from vgd_kernel import Flow, col
-
-flow = Flow("sales")
-(
-    flow.read_table("sales.csv")
-    .filter_rows(col("units") > 40, name="large orders")
-    .group_rows("region", units=col("units").sum(), price=col("price").max(), name="by region")
-    .plot("bar", x="region", y="units", name="chart of units sold")
-    .report("Sales report")
-)
-flow.run(wait=True)
-flow"""
+def readme_pipeline() -> str:
+    """Return the README's first example, with a last line that shows its canvas."""
+    readme = (NOTEBOOKS.parent / "README.md").read_text("utf-8")
+    example = re.findall(r"```python\n(.*?)```", readme, re.S)[0]
+    return f"{example}flow"
 
 
 def capture_report_flow(page: Page, lab: Lab) -> None:
-    """Save a finished report flow with the table of one step."""
+    """Save the README's pipeline after its run, with the table of one step."""
     page.set_viewport_size(VIEWPORT | {"height": 960})  # so that the whole canvas is visible
-    open_lab(page, lab, write_notebook(lab, "report.ipynb", REPORT_CELL))
+    open_lab(page, lab, write_notebook(lab, "report.ipynb", readme_pipeline()))
     wait_for_kernel(page)
     page.evaluate("window.jupyterapp.shell.collapseLeft()")
     if errors := page.evaluate(RUN_CELL, 0):
         raise RuntimeError(errors[0])
     expect(page.get_by_test_id("run-state")).to_contain_text("Finished")
-    save(data_panel("by region")(page), "report_flow")
+    save(data_panel("group rows")(page), "report_flow")
 
 
 ANIMATION = "cell_and_canvas"
