@@ -329,7 +329,8 @@ def _sum_metrics(nodes: list[Json]) -> Json:
     """Return the metrics of a node (`vgd_kernel.engine.measurement.metrics`) over its replicas."""
     if len(nodes) == 1:
         return nodes[0]
-    longest = {key: max(node[key] for node in nodes) for key in _MAX_METRICS}
+    known = _MAX_METRICS & {key for node in nodes for key in node}  # older workers send fewer
+    longest = {key: max(node.get(key, 0) for node in nodes) for key in known}
     keys = {key for node in nodes for key in node} - _MAX_METRICS - _PORTS
     summed = {key: sum(node.get(key, 0) for node in nodes) for key in keys}
     ports = [
