@@ -32,8 +32,8 @@ def with_edits(original: Any, shown: Any, edited: Any, path: str = "msg") -> Any
         return restored
     if isinstance(original, dict):
         keys = {str(key): key for key in original}  # JSON has only string keys
-        originals = {name: original[key] for name, key in keys.items()}
-        merged = _merge(originals, shown, edited, path, is_aligned=True)
+        by_name = {name: original[key] for name, key in keys.items()}
+        merged = _merge(by_name, shown, edited, path, is_aligned=True)
         return {keys.get(name, name): value for name, value in merged.items()}
     if shown.keys() == edited.keys():
         raise FlowError(
