@@ -50,6 +50,18 @@ shops = flow.read_table("traced-shops.csv").select_columns("shop", "region")
 flow.run(wait=True)
 flow"""
 
+# The counts of traced rows that overlap the visible label of a join's input.
+COVERED_COUNTS = """editor => {
+  const labels = [...editor.querySelectorAll('.vgd-input-label')]
+    .filter(label => label.checkVisibility({ visibilityProperty: true }))
+    .map(label => label.getBoundingClientRect());
+  const overlap = (a, b) =>
+    a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
+  return [...editor.querySelectorAll('.vgd-traced')]
+    .filter(count => labels.some(label => overlap(label, count.getBoundingClientRect())))
+    .map(count => count.textContent);
+}"""
+
 
 def test_three_faults_are_each_found_in_three_clicks(lab: Lab, page: Page) -> None:
     for name, text in FILES.items():
@@ -106,3 +118,23 @@ def test_three_faults_are_each_found_in_three_clicks(lab: Lab, page: Page) -> No
     dock.get_by_test_id("data-changes").click()
     expect(grid.locator("[data-changed]").first).to_have_text("92 → 95")
     picture(page, "rows-changes")
+
+
+def test_no_label_of_a_join_covers_its_traced_rows(lab: Lab, page: Page) -> None:
+    for name, text in FILES.items():
+        (lab.root / name).write_text(text, "utf-8")
+    cell = """from vgd_kernel import Flow
+
+flow = Flow("regions")
+shops = flow.read_table("traced-shops.csv")
+flow.read_table("traced-orders.csv").join_tables(shops, on="shop", name="joined")
+flow.run(wait=True)
+flow"""
+    editor = open_canvas(page, lab, write_notebook(lab, "joined.ipynb", cell), "joined")
+    expect(editor.locator(".vgd-stage")).to_have_attribute("data-direction", "right")
+
+    editor.get_by_test_id("node-joined").click()
+    editor.get_by_role("button", name="Show source rows").first.click()
+
+    expect(editor.get_by_test_id("traced-joined")).to_have_text("1 row")
+    assert editor.evaluate(COVERED_COUNTS) == []
