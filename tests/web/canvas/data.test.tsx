@@ -1,4 +1,5 @@
 import { act, fireEvent, render, screen, waitFor, within } from '@testing-library/react';
+import { Profiler } from 'react';
 import { describe, expect, it, vi } from 'vitest';
 import { FlowEditor } from '../../../labextension/src/canvas/FlowEditor.js';
 import { NEW_CELL, type Host } from '../../../labextension/src/canvas/host.js';
@@ -62,14 +63,18 @@ const TABLE: Answers = {
   'data.cell': () => 'rows = flow.output("a")'
 };
 
-async function show(answers: Answers): Promise<void> {
+async function show(answers: Answers, onDrawn: () => void = () => undefined): Promise<void> {
   doc = new FlowDoc();
   doc.load(JSON.stringify(ENTRIES));
   live = new Live(callback => {
     callback();
   });
   host = askedHost(answers);
-  render(<FlowEditor store={doc} live={live} palette={PALETTE} host={host} dark={false} />);
+  render(
+    <Profiler id="editor" onRender={onDrawn}>
+      <FlowEditor store={doc} live={live} palette={PALETTE} host={host} dark={false} />
+    </Profiler>
+  );
   fireEvent.contextMenu(screen.getByTestId('node-a'));
   await screen.findByTestId('data-in');
 }
@@ -267,6 +272,19 @@ describe('the rows that the kernel computes on demand', () => {
     fireEvent.keyDown(document.activeElement as Element, { key: 'Escape' });
     expect(screen.queryByTestId('traced-b')).toBeNull();
     expect(screen.getByTestId('data-pane-out')).toBeTruthy();
+  });
+
+  it('keep the focus when a key is pressed just as they are drawn', async () => {
+    let isPressed = false;
+    await show(ROWS, () => {
+      const [first] = screen.queryAllByTestId('data-trace-row');
+      if (!first || isPressed) return;
+      isPressed = true;
+      first.focus();
+      first.dispatchEvent(new KeyboardEvent('keydown', { key: 'End', bubbles: true }));
+    });
+    const last = await screen.findByText('v999999');
+    expect(document.activeElement?.closest('[role=row]')).toBe(last.closest('[role=row]'));
   });
 
   it('lead from a join that repeated traced rows to its keys, below its warning', async () => {

@@ -1,6 +1,6 @@
 /** A virtualized table that renders and fetches only the visible rows and columns. */
 
-import { useEffect, useRef, useState, type JSX, type KeyboardEvent } from 'react';
+import { useEffect, useLayoutEffect, useRef, useState, type JSX, type KeyboardEvent } from 'react';
 import type { JsonObject } from '../../model/entry.js';
 import {
   counted,
@@ -150,7 +150,8 @@ function Body(props: GridProps & Shape): JSX.Element {
   const activeRow = Math.max(first, Math.min(chosenRow, first + fitting - 1, total - 1));
   const activeButton = useRef<HTMLButtonElement>(null);
   const isFocusDue = useRef(false);
-  useEffect(() => {
+  // a passive effect of an earlier render could run after the key, and focus the previous row
+  useLayoutEffect(() => {
     if (isFocusDue.current) activeButton.current?.focus({ preventScroll: true });
     isFocusDue.current = false;
   });
