@@ -284,6 +284,15 @@ describe('the palette', () => {
     expect(screen.queryByTestId('palette-favorites-debug')).toBeNull();
   });
 
+  it('shows and keeps the favorite that another browser tab has stored', () => {
+    show();
+    localStorage.setItem('vgd.favourites', '["switch"]');
+    fireEvent(window, new StorageEvent('storage', { key: 'vgd.favourites' }));
+    expect(screen.getByTestId('palette-favorites-switch')).toBeTruthy();
+    click('star-debug');
+    expect(localStorage.getItem('vgd.favourites')).toBe('["switch","debug"]');
+  });
+
   it('folds a category and remembers it, with the number of its types', () => {
     show();
     expect(text('category-common')).toBe('common2');
@@ -330,7 +339,7 @@ describe('a scheduled flow', () => {
     const timezone = new Intl.DateTimeFormat().resolvedOptions().timeZone;
     expect(ask).toHaveBeenLastCalledWith('hosting.schedule', { cron: '0 6 * * *', timezone });
     // the notice can be rendered before the dialog closes
-    await vi.waitFor(() => {
+    await waitFor(() => {
       expect(screen.queryByTestId('schedule-dialog')).toBeNull();
     });
   });

@@ -15,11 +15,20 @@ const emitter = new Emitter();
 let preferences: Preferences | null = null;
 
 function current(): Preferences {
-  preferences ??= {
-    favourites: [...loadIds('favourites')],
-    recent: [...loadIds('recent')]
-  };
+  if (!preferences) {
+    preferences = {
+      favourites: [...loadIds('favourites')],
+      recent: [...loadIds('recent')]
+    };
+    window.addEventListener('storage', reload, { once: true });
+  }
   return preferences;
+}
+
+/** Takes over what another browser tab has stored, which the next write would overwrite. */
+function reload(): void {
+  preferences = null;
+  emitter.emit();
 }
 
 function write(next: Preferences): void {
