@@ -62,7 +62,34 @@ Object.assign(HTMLElement.prototype, { togglePopover: () => true });
 Object.assign(globalThis, { CSS: { escape: (text: string) => text } });
 Object.assign(document, { elementsFromPoint: () => [] });
 
+/** The page whose properties Vitest copies to the global object. */
+declare const jsdom: { window: Window };
+
+// jsdom runs all frames from one interval, and none ever again if that starts under fake timers.
+// Lumino's signals start it so, because they keep this function. Here each frame has its own timer.
+Object.assign(globalThis, {
+  requestAnimationFrame: (draw: FrameRequestCallback) =>
+    jsdom.window.setTimeout(() => {
+      draw(performance.now());
+    }, 1000 / 60),
+  cancelAnimationFrame: (frame: number) => {
+    jsdom.window.clearTimeout(frame);
+  }
+});
+
+// React takes the priority of an update from `window.event`. It assigns that property during a
+// handler and then restores its descriptor. Vitest's setter would keep the value even so, and the
+// first event of a process would decide how all later tests render. This one is a browser's.
+Object.defineProperty(globalThis, 'event', {
+  configurable: true,
+  get: (): unknown => Reflect.get(jsdom.window, 'event'),
+  set(value: unknown) {
+    Object.defineProperty(globalThis, 'event', { configurable: true, writable: true, value });
+  }
+});
+
 afterEach(() => {
   cleanup();
   localStorage.clear();
+  window.dispatchEvent(new StorageEvent('storage')); // so that no module keeps what it had read
 });

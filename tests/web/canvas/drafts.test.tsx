@@ -138,6 +138,8 @@ describe('a page that goes', () => {
       expect(run).toHaveBeenCalledOnce();
     });
     expect(kept).toHaveBeenCalledWith('editor.secrets.set', expect.anything());
-    expect(isAsked()).toBe(false);
+    await waitFor(() => {
+      expect(isAsked()).toBe(false);
+    });
   });
 });

@@ -49,7 +49,7 @@ it('uploads dropped files and adds the node that opens each', async () => {
   fireEvent.drop(screen.getByTestId('stage'), { dataTransfer: { files } });
   await screen.findByText(/b\.png was not added/);
   expect(added(shown)).toMatchObject([{ type: 'reader', path: 'A-2.CSV' }]);
-  expect(screen.getByTestId('field-path')).toHaveProperty('value', 'A-2.CSV');
+  expect(await screen.findByTestId('field-path')).toHaveProperty('value', 'A-2.CSV');
 });
 
 it('takes from the file browser only what a node type opens', async () => {

@@ -6,13 +6,13 @@ test('saves take turns, whoever asks, and one that waits does for all outputs', 
   const save = vi.fn(() => new Promise<void>(resolve => ends.push(resolve)));
   const context = { save: (): Promise<void> => save(), isDisposed: false };
   SaveQueue.of(context).again();
-  await vi.waitUntil(() => ends.length > 0);
+  await expect.poll(() => ends.length).toBeGreaterThan(0);
   const ofPerson = context.save();
   SaveQueue.of(context).again();
   await new Promise(resolve => setTimeout(resolve));
   expect(save).toHaveBeenCalledOnce();
   ends[0]?.();
-  await vi.waitUntil(() => ends.length > 1);
+  await expect.poll(() => ends.length).toBeGreaterThan(1);
   ends[1]?.();
   await ofPerson;
   await new Promise(resolve => setTimeout(resolve));

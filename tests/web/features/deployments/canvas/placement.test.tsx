@@ -1,4 +1,4 @@
-import { act, fireEvent, render, screen } from '@testing-library/react';
+import { act, fireEvent, render, screen, waitFor } from '@testing-library/react';
 import { describe, expect, it, vi } from 'vitest';
 import {
   FlowEditor,
@@ -201,7 +201,7 @@ describe('the Deploy button', () => {
     const naming = { name: 'south', isDeployed: true, taken: ['south'] };
     const host = await show({ naming: () => Promise.resolve(naming) });
     press('tool-deploy');
-    await vi.waitFor(() => {
+    await waitFor(() => {
       expect(host).toHaveProperty('deploy.mock.calls.length', 1);
     });
     expect(screen.queryByTestId('deploy-dialog')).toBeNull();
