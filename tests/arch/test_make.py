@@ -137,6 +137,18 @@ def test_a_run_names_the_slowest_tests_and_ends_with_a_summary(
     assert last == summary
 
 
+def test_the_summary_says_why_a_web_test_failed(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(run_tests, "ARTIFACTS", tmp_path)
+    monkeypatch.chdir(tmp_path)
+    test = {"fullName": "opens", "status": "failed", "failureMessages": ["No form\n    at a.ts:3"]}
+    results = tmp_path / "web.json"
+    results.write_text(json.dumps({"testResults": [{"name": "a.ts", "assertionResults": [test]}]}))
+    assert (
+        run_tests.run_parts("unit", [run_tests.Part("web", ["sh", "-c", "exit 1"], results)]) == 1
+    )
+    assert "FAILED a.ts::opens\n    No form at a.ts:3\n" in capsys.readouterr().out
+
+
 def test_the_first_result_is_shown_before_the_other_parts_start(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(run_tests, "ARTIFACTS", tmp_path)
     monkeypatch.chdir(tmp_path)

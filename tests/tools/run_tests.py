@@ -40,7 +40,7 @@ import programs
 import psutil
 import rotation
 from durations import ARTIFACTS
-from tiers import TIERS, may_have_tests
+from tiers import REASON_CHARS, TIERS, may_have_tests
 
 PYTEST = (sys.executable, "-u", "-m", "pytest")
 COVERED_PYTEST = (sys.executable, "-u", "-m", "coverage", "run", "-m", "pytest")
@@ -157,6 +157,7 @@ class Part:
                 f"{os.path.relpath(file['name'])}::{test['fullName']}",
                 test["status"] if test["status"] in ("passed", "failed") else "skipped",
                 test.get("duration", 0) / 1000,
+                " ".join(" ".join(test["failureMessages"]).split())[:REASON_CHARS],
             )
             for file in files
             for test in file["assertionResults"]
