@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
@@ -18,6 +19,7 @@ from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.services import FlowLimits
 from vgd_kernel.nodes.function.function import Function
 from vgd_kernel.services.nodejs.functions.factory import FunctionSidecarFactory
+from vgd_kernel.services.nodejs.functions.sidecar import FunctionSidecar
 from vgd_kernel.testing.engines import engines
 from vgd_kernel.toolkit.js.sidecar import Sidecars
 
@@ -190,6 +192,22 @@ async def test_a_process_that_ends_is_started_again(fault: str, reason: str) -> 
         [(payload, text)] = flow.errors
     assert payload == "bad"
     assert reason in text
+
+
+async def test_a_run_stops_only_when_a_lost_process_is_gone_too(monkeypatch) -> None:
+    processes, start_process = [], FunctionSidecar._start
+
+    def record(sidecar):
+        processes.append(start_process(sidecar))
+        return processes[-1]
+
+    monkeypatch.setattr(FunctionSidecar, "_start", record)
+    code = "if (msg.payload === 'bad') process.kill(process.pid, 'SIGKILL'); return msg;"
+    async with running(function("f", code, "process")) as flow:
+        processes[0].cleanups.append(lambda: time.sleep(2))  # it outlasts its successor
+        assert await flow.send("f", "bad") == []
+        assert await flow.send("f", "good") == ["good"]
+    assert [process.ended.done() for process in processes] == [True, True]
 
 
 async def test_what_a_callback_throws_is_an_error_of_its_own_node() -> None:

@@ -61,7 +61,6 @@ class ConfinedProcess(FunctionSidecar):
         self._scratch = ""
         self._addresses: dict[str, set[str]] = {}
         self._lookups = TaskSet("JavaScript sandbox")
-        self._endings: set[asyncio.Future[Ending]] = set()
         self._begin_budget(LOAD_CPU_S)
 
     def provide(self, name: str) -> None:
@@ -80,12 +79,6 @@ class ConfinedProcess(FunctionSidecar):
         """Kill the process for something that only its node can see."""
         if self._process is not None:
             self._lose(self._process, self._record_violation(kind, reason))
-
-    async def stop(self) -> None:
-        """End the process, and wait until those that were killed are gone too."""
-        await super().stop()
-        if self._endings:
-            await asyncio.wait(self._endings)
 
     def _call(self, timeout_s: float, *call: Any) -> str:
         is_code = call[0] == "enter"
@@ -109,8 +102,6 @@ class ConfinedProcess(FunctionSidecar):
         process.cleanups.append(lambda: last_files.extend(left_in(scratch)))
         process.ended.add_done_callback(lambda _: self.on_files(last_files))
         process.cleanups.append(lambda: shutil.rmtree(scratch, ignore_errors=True))
-        self._endings.add(process.ended)
-        process.ended.add_done_callback(self._endings.discard)
         return process
 
     def _check_resources(self, process: NodeProcess) -> None:

@@ -84,6 +84,7 @@ class FunctionSidecar:
         self._memory_bytes = memory_bytes
         self._answer: Callable[[bytes], bytes] = lambda question: b""
         self._process: _Process | None = None
+        self._endings: set[asyncio.Future[Ending]] = set()
         self._reply: tuple[str, str] | None = None
         self._effects: list[str] = []
         self._is_waiting = self._is_in_callback = False
@@ -140,6 +141,8 @@ class FunctionSidecar:
         if process := self._forget():
             process.notify("stop")
             await process.stop(GRACE_S)
+        if self._endings:  # of killed processes, whose sockets only the running loop can close
+            await asyncio.wait(self._endings)
 
     def _call(self, timeout_s: float, *call: Any) -> str:
         process = self._process or self._start()
@@ -208,6 +211,8 @@ class FunctionSidecar:
         self._calls = self._calls_at_rest = 0
         self._pauses_from = PROMPT_CALLS
         process.ended.add_done_callback(lambda ended: self._on_end(process, ended.result()))
+        self._endings.add(process.ended)
+        process.ended.add_done_callback(self._endings.discard)
         self._check_resources(process)
         return process
 
