@@ -47,6 +47,8 @@ class PostgresDriver(ServerDriver):
                 return []
             if self._raw.closed:  # while the catalog was read; psycopg ignores a failed rollback
                 return []
+            if self._connection and self._has_ended(self._connection):
+                return []
             progress = transact(
                 self._raw,
                 transactions,

@@ -255,7 +255,7 @@ class ServerDriver:
             raise self._unreachable(error) from None
         self._raw, self._verbs = self._connection.connection.dbapi_connection, []
         if self._engine.driver == "psycopg" and not self._connection.info.get("has_notices"):
-            self._raw.add_notice_handler(self._note)
+            self._raw.add_notice_handler(partial(self._note, self._connection.info))
             adapt_durations(self._raw)
             self._connection.info["has_notices"] = True
         if self._settings and not self._connection.info.get("has_settings"):  # it is a new one
@@ -266,10 +266,20 @@ class ServerDriver:
         self._connection.info["has_settings"] = True
         return self._connection
 
-    def _note(self, notice: Any) -> None:
-        if notice.severity_nonlocalized == "WARNING":
+    def _note(self, info: dict[str, Any], notice: Any) -> None:
+        if notice.severity_nonlocalized == "FATAL":
+            info["has_ended"] = True
+        elif notice.severity_nonlocalized == "WARNING":
             text = f"Server warning: {notice.message_primary}"
             self._notices.add(self._warnings.setdefault(notice.sqlstate, text))
+
+    def _has_ended(self, connection: sqlalchemy.Connection) -> bool:
+        """Return whether PostgreSQL has said goodbye, so that nothing sent from now on will run.
+
+        A goodbye that arrives together with the last reply is only a notice to libpq. The next
+        statement then meets the bare end of the stream, which alone would leave it in doubt.
+        """
+        return not connection.invalidated and "has_ended" in connection.info
 
     def take_notices(self) -> set[str]:
         """Return the warnings that PostgreSQL has sent since the last call."""
@@ -526,7 +536,7 @@ class ServerDriver:
             with contextlib.ExitStack() as closing:
                 closing.enter_context(connection)
                 if commit:
-                    self._may_have_committed = True
+                    self._may_have_committed = not self._has_ended(connection)
                     connection.commit()
                     self._may_have_committed = False
                     if self._engine.driver == "psycopg" and not connection.get_execution_options():

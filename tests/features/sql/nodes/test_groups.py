@@ -14,7 +14,7 @@ from postgres_server import postgres_server
 from sql_nodes import POSTGRESQL, call, send_all
 from waiting import wait_until
 
-from vgd_kernel.features.sql import incoming, postgres_pipeline, threaded
+from vgd_kernel.features.sql import incoming, postgres_driver, postgres_pipeline, threaded
 from vgd_kernel.features.sql.model import Arguments, Database, Result
 from vgd_kernel.model.errors import VgdError
 
@@ -267,6 +267,35 @@ def test_a_session_that_the_server_ends_leaves_no_row_in_doubt(desk, connect, ad
     assert [isinstance(x, Result) for x in outcomes] == [True, True, False, True]
     assert (outcomes[2].code, outcomes[2].is_uncommitted) == ("sql-unreachable", True)
     assert [row["k"] for row in desk.rows("SELECT k FROM @")] == [0, 1, 3]
+
+
+@only(POSTGRESQL)
+@pytest.mark.parametrize(
+    ("together", "method", "stored"),
+    [(True, "_prepared", [0, 1, 2]), (False, "execute", [1, 2])],
+    ids=["before a group", "before COMMIT"],
+)
+def test_a_goodbye_that_arrives_with_an_earlier_reply_leaves_no_row_in_doubt(
+    desk, connect, admin, monkeypatch, together, method, stored
+):
+    write = connect(f"CREATE TABLE @ ({COLUMNS})", INSERT)
+    write([{"k": 9, "v": 0}])  # so that the next group needs nothing from the catalog
+    original = getattr(postgres_driver.PostgresDriver, method)
+
+    def end_session_afterwards(driver, *arguments):
+        monkeypatch.setattr(postgres_driver.PostgresDriver, method, original)
+        result, server = original(driver, *arguments), driver._raw.pgconn
+        admin.execute("SELECT pg_terminate_backend(%s)", [server.backend_pid])
+        wait_until(lambda: not postgres_pipeline.is_quiet(driver._raw))
+        server.consume_input()
+        assert not server.is_busy()  # libpq parses the goodbye while no statement is pending
+        return result
+
+    monkeypatch.setattr(postgres_driver.PostgresDriver, method, end_session_afterwards)
+    outcomes, _ = write(numbered(3), together=together)
+    assert [k for k, x in enumerate(outcomes) if isinstance(x, Result)] == stored
+    assert all(isinstance(x, Result) or x.is_uncommitted for x in outcomes)
+    assert [row["k"] for row in desk.rows("SELECT k FROM @ ORDER BY k")] == [*stored, 9]
 
 
 @only(POSTGRESQL)
