@@ -45,12 +45,15 @@ ETCD_TEST = """
 DASK_TESTS = "services/security/test_dask_roles.py integration/test_preload.py"
 """These must pass with a new release of Dask before its upper bound is raised."""
 
+S3_TESTS = "features/tables/files/test_uploads.py"
+
 HUB_SERVICE = "vgd_kernel.features.hub.web_service.__main__"
 
 LOWEST = {
     "": KERNEL_TESTS,
-    "ai arrow dashboard mesh nodejs notify ocr serving sql tables telemetry": """
+    "ai arrow dashboard mesh nodejs notify ocr serving sql tables telemetry": f"""
         --rotate features/tables features/sql features/serving services/heavy/test_pickling.py
+        --ignore={S3_TESTS}
         services/test_message_serialization.py services/network/test_http_protocol.py
         services/test_lossless.py
         features/deployments/test_dashboard.py features/monitoring/test_tracing.py
@@ -64,7 +67,7 @@ LOWEST = {
         features/agents/nodes/test_a2a_send.py features/agents/nodes/test_mcp_tool.py
         integration/test_kubernetes.py
     """,
-    "gateway hub s3": "integration/test_gateway.py",
+    "gateway hub s3": f"integration/test_gateway.py {S3_TESTS}",
     "guide": "integration/test_notebooks.py -k modbus",
     "rtc scheduler": """
         features/jobs/routes/test_scheduler_adapter.py
