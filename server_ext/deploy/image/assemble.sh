@@ -66,6 +66,8 @@ small_install trimming remove_tests_and_sources "$packages"
 rm -f $venv/.lock
 if [ "$kind" = worker ]; then
   rm -r $venv/share "$packages"/vgd_kernel/notebook/static/{extras,panels,widget}.*
+  find "$packages/vgd_kernel" -name '*.pyi' -delete
+  rm -r "$root/usr/lib/$interpreter"/{pydoc_data,test} # the topics of help(), and test support
   small_install trimming strip_libraries "$packages"
 fi
 ln -sf "/usr/bin/$interpreter" $venv/bin/python
@@ -81,8 +83,9 @@ if [ "$bytecode" = yes ]; then
   [ "$kind" != worker ] || unused+='|/(dask/(array|dataframe)|distributed/dashboard|vgd_server|hub/web_service)/'
   [ "$kind" != worker ] || unused+='|/vgd_kernel/(testing|features/(assistants|backup|kubernetes)|.*(notebook|routes))/'
   [ "$kind" != worker ] || unused+='|/(dask/bag|fsspec/implementations|websockets/(legacy|sync)|jobs/exporting|hub/usage)/'
-  [ "$kind" != worker ] || unused+="|/$interpreter/(test/|xmlrpc/|encodings/(cp|mac_)|(_pydecimal|_pyio|doctest|mailbox|turtle)[.]py)"
-  [ -d "$root$packages/pandas" ] || unused+='|/features/tables/(formats|inspection|pandas_helpers|plan)/'
+  [ "$kind" != worker ] || unused+='|/(cffi|pycparser)/' # they only build extensions
+  [ "$kind" != worker ] || unused+="|/$interpreter/(xmlrpc/|encodings/(cp|mac_)|(_pydecimal|_pyio|doctest|mailbox|turtle)[.]py)"
+  [ -d "$root$packages/pandas" ] || unused+='|/features/tables/(comparison|formats|inspection|lineage|pandas_helpers|plan|watching)/'
   python3 -W ignore -m compileall -qq -j 0 --invalidation-mode unchecked-hash -s $root -p / -x "$unused" \
     "$root/usr/lib/$interpreter" "$root$packages" || true
 fi
