@@ -71,7 +71,7 @@ from vgd_kernel.engine.state.acknowledgements import Custody
 from vgd_kernel.engine.state.change_tracker import Persister
 from vgd_kernel.engine.state.contexts import Contexts
 from vgd_kernel.model.checks.validation import refuse
-from vgd_kernel.model.document.expand import Container
+from vgd_kernel.model.document.expand import Container, Expanded
 from vgd_kernel.model.document.queue_limits import QueueLimit, QueuePolicy
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import (
@@ -783,6 +783,11 @@ class Run:
         return self._components.reports.observe(observer)
 
     @property
+    def expanded(self) -> Expanded:
+        """The running document with subflows expanded; each deployment makes a new one."""
+        return self._components.plan.flow
+
+    @property
     def containers(self) -> Mapping[str, Container]:
         """The tabs and subflow instances, by id."""
         return self._components.plan.flow.containers
@@ -812,6 +817,16 @@ class Run:
             id: NodeCounters(received[id], node.sent, node.errors)
             for id, node in self._nodes.items()
         }
+
+    @property
+    def received_count(self) -> int:
+        """The total of what the `counters` have received, which is much quicker to compute."""
+        total = 0
+        for node in self._nodes.values():
+            total += node.extra
+            for wires, port in zip(node.plan.wires, node.ports, strict=False):
+                total += len(wires) * port.sent_since_wired
+        return total
 
     def seen_by(self, id: str) -> Any:
         """Return a preview of a message that a node received recently, or None."""

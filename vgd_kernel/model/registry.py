@@ -18,6 +18,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from copy import copy
 from functools import cache, cached_property
 from importlib.util import find_spec
+from operator import attrgetter
 from pathlib import Path
 from types import MappingProxyType, ModuleType
 from typing import Any
@@ -202,6 +203,7 @@ class Registry:
         self._classes: dict[str, type[Node]] = dict(classes or {})
         self._packages = packages or NodePackages(())
         self._guests = self._common_guests = guests
+        self._classes_of: Callable[[GuestTypes], Mapping[str, type[Node]]] = attrgetter("classes")
         self.ignores_folder = False
         self._builtin = builtin or NodePackages(())
 
@@ -270,7 +272,7 @@ class Registry:
             return None
         own = self._packages.get(type)
         if (own is None or own.spec.gives_way) and type not in NODE_RED_CORE:
-            own = self.guests.classes.get(type, own)
+            own = self._classes_of(self.guests).get(type, own)
         if own is not None or self._packages.has_failed(type):
             return own  # the built-in type must not run in place of one that failed to import
         return self._builtin.in_own_file(type) or self._of_package(type)
@@ -366,9 +368,10 @@ class Registry:
         return view
 
     def _for_one_pass(self) -> Registry:
-        """Return a view that looks for a folder's community nodes once, not for every type."""
+        """Return a view that looks on disk for community nodes once, not for every type."""
         view = copy(self)
         view._guests = cache(self._guests)
+        view._classes_of = cache(self._classes_of)
         return view
 
     def without_folder(self) -> Registry:

@@ -592,7 +592,7 @@ class LiveRun(ExtendedRun):
 
     def _received(self) -> int:
         # not on the engine's thread, which a step may be blocking
-        return sum(node.received for node in self.engine.counters().values())
+        return self.engine.received_count
 
     def messages(self, node: str | NodeId | None = None) -> Messages:
         """Return the last 10,000 messages (up to 1 GiB) that reached a node, oldest first.

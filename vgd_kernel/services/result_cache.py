@@ -98,6 +98,7 @@ class ResultStore:
     def __init__(self, max_bytes: int = MAX_BYTES) -> None:
         self.max_bytes = max_bytes
         self._results: dict[tuple[str, int], _Result] = {}
+        self._size_bytes = 0
         self._lock = threading.Lock()
 
     def get(self, slot: tuple[str, int]) -> _Result | None:
@@ -106,26 +107,33 @@ class ResultStore:
     def put(self, slot: tuple[str, int], result: _Result | None) -> None:
         with self._lock:
             results = self._results
-            results.pop(slot, None)
+            self._drop(slot)
             if result is not None:
                 results[slot] = result
-            while sum(each.size_bytes for each in results.values()) > self.max_bytes:
-                del results[min(results, key=lambda key: results[key].duration_s)]
+                self._size_bytes += result.size_bytes
+            while self._size_bytes > self.max_bytes:
+                self._drop(min(results, key=lambda key: results[key].duration_s))
+
+    def _drop(self, slot: tuple[str, int]) -> None:
+        if (result := self._results.pop(slot, None)) is not None:
+            self._size_bytes -= result.size_bytes
 
     def moved(self, ids: Mapping[str, str]) -> ResultStore:
         """Move the results to a new store, in which their nodes have other IDs."""
         store = ResultStore(self.max_bytes)
         with self._lock:
             results, self._results = self._results, {}
+            self._size_bytes = 0
         for (node, number), result in results.items():
             if node in ids:
-                store._results[ids[node], number] = result
+                store.put((ids[node], number), result)
         return store
 
     def keep_only(self, is_kept: Callable[[str], bool]) -> None:
         """Drop the results of all other nodes."""
         with self._lock:
-            self._results = {slot: each for slot, each in self._results.items() if is_kept(slot[0])}
+            for slot in [slot for slot in self._results if not is_kept(slot[0])]:
+                self._drop(slot)
 
 
 class RunResults:

@@ -37,7 +37,8 @@ def test_data_is_retained_from_attaching_to_detaching_and_across_new_wires():
         await run.deploy(flow("c"), "nodes")
         await send(3)
         assert (received("a"), received("c")) == ([2, 3], [3])
-        assert 3 not in received("b")
+        assert retention.node_data("b").inputs == []
+        assert run.received_count == sum(node.received for node in run.counters().values()) == 6
         retention.detach()
         await send(4)
         assert retention.node_data("a") is None

@@ -38,7 +38,7 @@ from vgd_kernel.engine.scheduling.timers import QueuedCall
 from vgd_kernel.model.catalog.traits import declares
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.context import ContextStore, Scope, Send, Timer
-from vgd_kernel.model.document.wiring import in_input_order, reachable
+from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.message import POSTPONED, READ_FROM, Message, clone, clone_value
 from vgd_kernel.model.node import Node
@@ -322,7 +322,7 @@ class NodeContext(CooperationMixin):
     @property
     def senders(self) -> list[tuple[str, str]]:
         """Return id and name of the sender of each wire into this node."""
-        return senders(self._components.plan.nodes, self.id)
+        return list(self._components.plan.inputs.get(self.id, ()))
 
     @property
     def only_receiver(self) -> Callable[[Message], Any] | None:
@@ -677,11 +677,3 @@ class NodeContext(CooperationMixin):
             observer.began(self.id, msg)
             pieces.on_end = partial(observer.ended, self.id)
         return pieces
-
-
-def senders(nodes: Mapping[str, NodePlan], id: str) -> list[tuple[str, str]]:
-    """Return id and name of the sender of each wire into a node, in the order of its inputs."""
-    ids = [node.id for node in nodes.values() for port in node.wires if id in port]
-    order = nodes[id].entry.get("order") if id in nodes else None
-    ids = in_input_order(ids, {each: node.entry for each, node in nodes.items()}, order)
-    return [(each, nodes[each].name) for each in ids]

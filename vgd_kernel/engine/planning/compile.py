@@ -32,7 +32,7 @@ from vgd_kernel.model.document.forks import Forks, find_forks, needs_copy_ids
 from vgd_kernel.model.document.graphs import cut_graphs
 from vgd_kernel.model.document.queue_limits import check_limits
 from vgd_kernel.model.document.step_settings import NO_SETTINGS, StepSettings, step_settings
-from vgd_kernel.model.document.wiring import reachable, wires_of
+from vgd_kernel.model.document.wiring import in_input_order, reachable, wires_of
 from vgd_kernel.model.errors import NodeConfigError, Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
@@ -103,6 +103,21 @@ class NodePlan:
         return str(self.entry.get("g") or "")
 
 
+def inputs_by_node(nodes: Mapping[str, NodePlan]) -> dict[str, list[tuple[str, str]]]:
+    """Return the ID and name of the sender of each wire into each node, in input order."""
+    senders: dict[str, list[str]] = {}
+    for node in nodes.values():
+        for port in node.wires:
+            for receiver in dict.fromkeys(port):
+                senders.setdefault(receiver, []).append(node.id)
+    entries = {id: node.entry for id, node in nodes.items()}
+    inputs = {}
+    for id, unsorted in senders.items():
+        ordered = in_input_order(unsorted, entries, entries.get(id, {}).get("order"))
+        inputs[id] = [(sender, nodes[sender].name) for sender in ordered]
+    return inputs
+
+
 @dataclass(frozen=True)
 class Plan:
     """A compiled flow document.
@@ -144,6 +159,11 @@ class Plan:
             for target in dict.fromkeys(target for _, target in wires_of(entry)):
                 senders.setdefault(target, []).append(sender)
         return senders
+
+    @cached_property
+    def inputs(self) -> Mapping[str, list[tuple[str, str]]]:
+        """The result of `inputs_by_node` for the nodes that run."""
+        return inputs_by_node(self.nodes)
 
     @cached_property
     def first_steps(self) -> tuple[str, ...]:

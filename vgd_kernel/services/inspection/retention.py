@@ -18,7 +18,7 @@ from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.reporting.errors import error_text
-from vgd_kernel.model.document.expand import Container
+from vgd_kernel.model.document.expand import Container, Expanded
 from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.message import Message, as_given, copy_table
 from vgd_kernel.services.inspection import MAX_BYTES
@@ -127,20 +127,35 @@ class _NodeLog:
 class _Nodes(dict[str, _NodeLog]):
     """A `DataSource` of the nodes as the engine runs them."""
 
+    _taps_by_receiver: dict[str, list[tuple[_NodeLog, Tap]]] | None = None
+
+    def forget_wires(self) -> None:
+        """Discard the index of the wires, after a node or a wire has changed."""
+        self._taps_by_receiver = None
+
+    def _taps_into(self, node: str) -> Sequence[tuple[_NodeLog, Tap]]:
+        """Return the ports that are wired to a node, from an index: callers ask for every node."""
+        index = self._taps_by_receiver
+        if index is None:
+            index = {}
+            for sender in self.values():
+                for tap in sender.ports:
+                    for receiver in set(tap.state()[1]):
+                        index.setdefault(receiver, []).append((sender, tap))
+            self._taps_by_receiver = index
+        return index.get(node, ())
+
     def node_data(self, node: str, /) -> NodeData | None:
         log = self.get(node)
         if log is None:
             return None
         inputs, outputs = [], []
-        for sender in self.values():
-            if sender.is_earlier != log.is_earlier:
-                continue
-            for tap, records in sender.ports.items():
-                count, receivers = tap.state()
-                if count and node in receivers:
-                    messages = [each.message for each in records if node in each.receivers]
-                    origin = "" if tap.port == NO_WIRE else tap.id
-                    inputs.append(PortData(count, messages, max(0, tap.port), origin))
+        for sender, tap in self._taps_into(node):
+            count = tap.state()[0]
+            if count and sender.is_earlier == log.is_earlier:
+                messages = [each.message for each in sender.ports[tap] if node in each.receivers]
+                origin = "" if tap.port == NO_WIRE else tap.id
+                inputs.append(PortData(count, messages, max(0, tap.port), origin))
         for tap, records in log.ports.items():
             if tap.port != NO_WIRE:
                 count = tap.state()[0] or (records[-1].number if records else 0)  # a removed port
@@ -187,6 +202,7 @@ class Retention:
         self.complete: set[str] = set()
         self._nodes = _Nodes()
         self._added: dict[str, NodeData] = {}
+        self._expanded: Expanded | None = None
         self._containers: Mapping[str, Container] = {}
         self._memory = _Memory()
         self._run: Run | None = None
@@ -206,8 +222,14 @@ class Retention:
         return self._recorded_data(node) if self.is_of_last_run(node) else None
 
     def _recorded_data(self, node: str) -> NodeData | None:
-        containers = self._run.containers if self._run else self._containers
-        return with_subflow_outputs(self._nodes, containers, node)
+        self._follow_deployment()
+        return with_subflow_outputs(self._nodes, self._containers, node)
+
+    def _follow_deployment(self) -> None:
+        """Take over the run's containers and wires if a deployment has changed them."""
+        if self._run is not None and self._run.expanded is not self._expanded:
+            self._expanded, self._containers = self._run.expanded, self._run.containers
+            self._nodes.forget_wires()
 
     def is_of_last_run(self, node: str) -> bool:
         return node in self._nodes and not self._nodes[node].is_earlier
@@ -240,8 +262,8 @@ class Retention:
     def end(self) -> None:
         """Detach from the run, and keep its data."""
         self._stop()
-        if self._run is not None:
-            self._containers, self._run = self._run.containers, None
+        self._follow_deployment()
+        self._run = None
 
     def attach(self) -> None:
         """Register a canvas that shows the flow, until `detach`."""
@@ -295,6 +317,7 @@ class Retention:
 
     def _forget(self, id: str) -> None:
         if (log := self._nodes.pop(id, None)) is not None:
+            self._nodes.forget_wires()
             for records in (log.failed, *log.ports.values()):
                 self._memory.clear(records)
 
@@ -306,6 +329,7 @@ class Retention:
             self._forget(tap.id)
             self._nodes[tap.id] = _NodeLog(tap.node.plan, tap.node.errors)
         self._nodes[tap.id].ports[tap] = deque()
+        self._nodes.forget_wires()
         return True
 
     def needs_all(self, node: str, /) -> bool:

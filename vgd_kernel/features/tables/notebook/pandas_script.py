@@ -17,8 +17,7 @@ from graphlib import CycleError, TopologicalSorter
 from pathlib import PurePath
 from typing import Any
 
-from vgd_kernel.engine.execution import node_context
-from vgd_kernel.engine.planning.compile import NodePlan, Plan, compile_flow
+from vgd_kernel.engine.planning.compile import NodePlan, Plan, compile_flow, inputs_by_node
 from vgd_kernel.features.tables import pandas_helpers
 from vgd_kernel.features.tables.charts.group_key import group_key
 from vgd_kernel.features.tables.nodes.check_table import CheckTable
@@ -172,13 +171,21 @@ def _targets(node: NodePlan) -> Sequence[str]:
 def _in_order(senders: dict[str, list[str]]) -> list[str]:
     """Sort ids topologically, keeping the steps of one branch together."""
     TopologicalSorter(senders).prepare()
-    ordered: dict[str, None] = {}
-    ahead = [id for id in reversed(senders) if not senders[id]]
+    awaited = {id: set(senders[id]) for id in reversed(senders)}
+    receivers: dict[str, list[str]] = {id: [] for id in senders}
+    for id, its_senders in awaited.items():
+        for sender in its_senders:
+            receivers[sender].append(id)
+    ordered = []
+    ahead = [id for id in awaited if not awaited[id]]
     while ahead:
-        ordered[id := ahead.pop()] = None
-        following = [other for other in reversed(senders) if id in senders[other]]
-        ahead += [other for other in following if all(each in ordered for each in senders[other])]
-    return list(ordered)
+        id = ahead.pop()
+        ordered.append(id)
+        for receiver in receivers[id]:
+            awaited[receiver].remove(id)
+            if not awaited[receiver]:
+                ahead.append(receiver)
+    return ordered
 
 
 class _Script:
@@ -233,7 +240,7 @@ class _Script:
             return None
         elif isinstance(node.config, WritesPandas):
             if inputs_of(node.config).takes_many:
-                order = [id for id, _ in node_context.senders(nodes, node.id)]
+                order = [id for id, _ in inputs_by_node(nodes).get(node.id, ())]
                 inputs = sorted(inputs, key=lambda each: order.index(each.sender))
             try:
                 result = self._written(node, node.config, inputs)

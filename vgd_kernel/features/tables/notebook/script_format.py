@@ -34,8 +34,9 @@ def wrapped(line: str, indent: str) -> str:
     return indent + line.replace("\n", f"\n{indent}")
 
 
-def _text(line: str, node: ast.AST) -> str:
-    return ast.get_source_segment(line, node) or ""
+def _text(line: str, node: ast.expr | ast.keyword) -> str:
+    # `ast.get_source_segment` would search the whole line for line breaks each time.
+    return line.encode()[node.col_offset : node.end_col_offset].decode()
 
 
 def _chained(line: str, node: ast.expr, indent: str) -> str:

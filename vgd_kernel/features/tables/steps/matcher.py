@@ -62,6 +62,8 @@ class Matcher:
         An input that is listed twice contributes two tables.
         """
         self.tables.append(table)
+        if len(self.tables) < len(inputs):  # saves a search for each of many inputs
+            return []
         group = _oldest_group(filter(table.shares_id, self.tables), inputs)
         if group:
             self.twins.add(frozenset(inputs))
@@ -103,7 +105,8 @@ class Matcher:
         return next(iter(candidates), None)
 
     def _take(self, group: list[InputTable]) -> list[InputTable]:
-        self.tables = [table for table in self.tables if table not in group]
+        taken = set(group)
+        self.tables = [table for table in self.tables if table not in taken]
         return group
 
 
