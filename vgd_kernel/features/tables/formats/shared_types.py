@@ -59,7 +59,9 @@ def pieces_of(column: Column, bounds: Any, decimal: str, options: Options) -> li
         if whole and is_shared:
             pieces.append(Piece(whole.values.slice(start, end - start), whole.rule, whole.key))
             continue
-        own = _without_remarks(Column(column.name, column.texts[start:end]), decimal, options)
+        # It is a copy, because Arrow 18's `if_else` garbles strings that are a slice of an array.
+        texts = pa.chunked_array([pa.concat_arrays(column.texts[start:end].chunks)])
+        own = _without_remarks(Column(column.name, texts), decimal, options)
         is_data = own and not _may_end_with_sum(own, np.array([0, end - start]))[0]
         pieces.append(own if is_data else None)
     return pieces
