@@ -618,7 +618,10 @@ def _series(cells: list[Any], plain: Callable[[Any], Any], exact_decimals: bool)
         dtype = object
     elif kinds == {datetime}:
         return _datetime_series(cells, present)
-    return pd.Series(cells, dtype=dtype)
+    try:
+        return pd.Series(cells, dtype=dtype)
+    except OverflowError:  # pandas 2 tries floats for mixed cells, even for an integer like 10**400
+        return pd.Series(cells, dtype=object)
 
 
 def _decimal_series(
