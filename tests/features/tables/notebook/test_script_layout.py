@@ -11,12 +11,11 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
-import vgd_kernel
 from vgd_kernel import Flow, col
 from vgd_kernel.features.tables.notebook.script_layout import PandasScript
 from vgd_kernel.model.errors import FlowError
 
-GUIDE = Path(vgd_kernel.__file__).parents[1] / "notebooks" / "1_start"
+GUIDE = Path(__file__).parents[4] / "notebooks" / "1_start"
 
 
 @pytest.fixture(autouse=True)
