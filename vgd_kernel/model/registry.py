@@ -203,7 +203,7 @@ class Registry:
         self._classes: dict[str, type[Node]] = dict(classes or {})
         self._packages = packages or NodePackages(())
         self._guests = self._common_guests = guests
-        self._classes_of: Callable[[GuestTypes], Mapping[str, type[Node]]] = attrgetter("classes")
+        self._classes_of: Callable[..., Mapping[str, type[Node]]] = attrgetter("classes")
         self.ignores_folder = False
         self._builtin = builtin or NodePackages(())
 
