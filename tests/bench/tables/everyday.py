@@ -86,6 +86,14 @@ def everyday_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 
     In *report*, the peer is Plotly Express, which writes every point. VGD downsamples the line, so
     only the lowest and the highest point must be equal.
+
+    Profile: In *many nodes*, the steps' pandas code takes about 40% of the time, their checks of
+    types and values 20%, and adding the nodes 10%. The rest is spread over checking and starting
+    the flow, and over caching and retaining each result. The same costs show in the other jobs at
+    their usual size. In *500 columns*, most goes to converting and typing each column on its own,
+    and a tenth to the retained copies. In *over*, each formula numbers its groups again. A trace
+    computes the keys of each join and grouping again, and an upsert converts and checks each row
+    in Python before SQLite gets it.
     """  # noqa: E501 - a row of a table cannot be wrapped
     from tables.everyday_jobs import JOBS
 
