@@ -370,6 +370,15 @@ def test_a_rate_limiter_in_python_clones_instances(tmp_path):
     assert answers_in(log, answers) == {str(seed): [text] for seed, text in answers.items()}
 
 
+@pytest.mark.integration
+def test_a_rate_limiter_in_node_reds_runtime_clones_a_running_timer():
+    chains = {seed: str(steps_of(seed)) for seed in range(626_000, 636_000)}
+    seeds = [seed for seed, steps in chains.items() if "Timeout" in steps and "'rate'" in steps]
+    seeds = seeds[:60]  # timers of the same length are linked, so a clone of one reaches all
+    log, _ = asyncio.run(play(seeds))
+    assert [len(answers) for answers in answers_in(log, seeds).values()] == [2] * 60
+
+
 NO_RUNTIME = {NodeRedRuntime: NodeRedRuntime(lambda: "No Node.js.")}
 ALL_IN_RUNTIME = {NodeRedDemand: NodeRedDemand(lambda entry: "Asked for.")}
 

@@ -70,6 +70,14 @@ class Hop {
     if (delivery) delivery.open++;
   }
 
+  /**
+   * A timer refers to its hop, so cloning a message that holds one would copy the whole runtime.
+   * Node-RED's `cloneMessage` does not enter objects of a type that it does not know.
+   */
+  get [Symbol.toStringTag]() {
+    return 'Hop';
+  }
+
   fail(error) {
     return this.msg !== undefined && (this.tracker.node.error(error, this.msg), true);
   }
