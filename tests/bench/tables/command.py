@@ -14,6 +14,7 @@ from multiprocessing import get_context
 from pathlib import Path
 from typing import Any, cast
 from unittest.mock import patch
+from unittest.mock import patch
 
 from cost.scripts import SCRIPTS
 from figures import Measure, Row, beside
@@ -117,11 +118,12 @@ def csv_rows(folder: Path, scale: float, laps: int) -> Iterator[Row]:
     """Sum a column of files that are new to the flow, streamed and loaded."""
     import pandas as pd
 
-    from vgd_kernel.features.tables.plan import sources
+    from vgd_kernel.features.tables.plan import executor_choice, sources
 
     def by_flow(path: Path, *, is_streamed: bool) -> Any:
         sources._recent.clear()  # so that every lap checks all rows
-        answer = total(path, "l_quantity", is_streamed=is_streamed)
+        with patch.object(executor_choice, "is_loaded_sooner", return_value=False):
+            answer = total(path, "l_quantity", is_streamed=is_streamed)
         assert bool(sources._recent) == is_streamed, f"{path.name} was not streamed"
         return answer
 
@@ -223,8 +225,9 @@ def reading_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
 
     A flow and pandas each read 600,000 order items of TPC-H and sum one column, and the sums must
     agree. The flow detects the layout and the types itself, and either streams the file or loads it
-    whole. pandas always loads it, and is told which columns hold dates. The figure is the lowest
-    CPU time of the samples, after a run that absorbs the imports.
+    whole. By itself, it would load a file of this size. pandas always loads it, and is told which
+    columns hold dates. The figure is the lowest CPU time of the samples, after a run that absorbs
+    the imports.
 
     Profile: A streamed file is checked before the query starts. Matching every row against the
     layout takes about 40% of the time, guessing the layout 15%, and checking text cells 10%. When a
