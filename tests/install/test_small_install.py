@@ -193,7 +193,9 @@ def test_it_gets_a_flows_packages_and_upgrades_and_stays_small(small, server, tm
     zone = "import zoneinfo; print(zoneinfo.ZoneInfo('Etc/GMT-9').utcoffset(None))"
     assert call(small / "bin/python", "-c", zone, cwd=tmp_path, PYTHONTZPATH="") == "9:00:00\n"
     (package,) = small.glob("lib/*/site-packages/vgd_kernel")
-    call(small / "bin/python", "-m", "compileall", "-q", package, cwd=tmp_path)
+    # Bytecode grows with use, except for modules that need Jupyter or pandas, which are not here.
+    unusable = "/(routes|web_service|tables/(formats|inspection|pandas_helpers|plan|watching))/"
+    call(small / "bin/python", "-m", "compileall", "-q", "-x", unusable, package, cwd=tmp_path)
     assert size_mb(small) < LIMIT_MB
 
 
