@@ -14,7 +14,6 @@ from multiprocessing import get_context
 from pathlib import Path
 from typing import Any, cast
 from unittest.mock import patch
-from unittest.mock import patch
 
 from cost.scripts import SCRIPTS
 from figures import Measure, Row, beside
