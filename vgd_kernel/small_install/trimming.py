@@ -20,7 +20,7 @@ _PACKAGES = (
 _SELDOM_USED = ("pip", "pycparser", "tzdata")
 _OFTEN_USED = (
     "anyio", "click", "fsspec", "httpcore", "httpx", "idna", "jinja2", "packaging", "pydantic",
-    "uvicorn",
+    "sortedcontainers", "uvicorn", "zict",
 )  # fmt: skip
 """Both lists have packages that work from an archive: no native code, and no files read by path."""
 
