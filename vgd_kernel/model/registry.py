@@ -203,7 +203,7 @@ class Registry:
         self._classes: dict[str, type[Node]] = dict(classes or {})
         self._packages = packages or NodePackages(())
         self._guests = self._common_guests = guests
-        self._classes_of: Callable[..., Mapping[str, type[Node]]] = attrgetter("classes")
+        self._classes_of: Callable[[GuestTypes], Mapping[str, type[Node]]] = attrgetter("classes")
         self.ignores_folder = False
         self._builtin = builtin or NodePackages(())
 
@@ -369,9 +369,12 @@ class Registry:
 
     def _for_one_pass(self) -> Registry:
         """Return a view that looks on disk for community nodes once, not for every type."""
+        guests = cache(self._guests)
+        classes = cache(lambda: guests().classes)
         view = copy(self)
-        view._guests = cache(self._guests)
-        view._classes_of = cache(self._classes_of)
+        view._guests = guests
+        # A view that is derived from this one may have other guests.
+        view._classes_of = lambda asked: classes() if asked is guests() else asked.classes
         return view
 
     def without_folder(self) -> Registry:
