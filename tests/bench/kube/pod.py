@@ -26,6 +26,9 @@ from kube.control_plane import NAMESPACE, ControlPlane
 
 Json = dict[str, Any]
 
+REPORT_ATTEMPTS = 5
+"""A pod whose only report was lost would never be ready. All pods share one pool of connections."""
+
 
 class Pod:
     """Keeps one container running until `ending` is set.
@@ -63,9 +66,12 @@ class Pod:
         ready = {"type": "Ready", "status": str(is_ready)}
         status = {"phase": "Running", "podIP": self.address, "conditions": [ready]}
         identity = {"uid": self._pod["metadata"]["uid"]}  # not its successor of the same name
-        with contextlib.suppress(httpx.TransportError):
-            changes = {"metadata": identity, "status": status}
-            self._plane.patch("pods", f"{self.name}/status", changes)
+        changes = {"metadata": identity, "status": status}
+        for _ in range(REPORT_ATTEMPTS):
+            with contextlib.suppress(httpx.TransportError):
+                self._plane.patch("pods", f"{self.name}/status", changes)
+                return
+            self.ending.wait(0.2)
 
     def execute(self, *command: str) -> str:
         """Do what ``kubectl exec`` does."""
