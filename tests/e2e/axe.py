@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from playwright.sync_api import Page
+from playwright.sync_api import Page, expect
 
 AXE = Path(__file__).parents[2] / "node_modules/axe-core/axe.min.js"
 DARK_THEME = "/lab/api/themes/@jupyterlab/theme-dark-extension/index.css"
+
+STALE_ROWS = ".vgd-rows[aria-busy=true] .vgd-rows-body > :not(p):visible"
+"""A preview is dimmed on purpose until its new rows arrive."""
 
 RUN_AXE = """async where => {
   const found = [];
@@ -64,5 +67,6 @@ def prepare(page: Page) -> None:
 
 def violations(page: Page, state: str, where: str = ".vgd-editor") -> list[str]:
     """Return what axe-core finds in a part of the page in both themes, and texts below 11 px."""
+    expect(page.locator(STALE_ROWS)).to_have_count(0)
     found: list[str] = page.evaluate(RUN_AXE, where) + page.evaluate(SMALL_TEXTS, where)
     return [f"{state}: {text}" for text in found]
