@@ -5,14 +5,14 @@ tools=$(mktemp -d)
 trap 'rm -rf "$tools"' EXIT
 python3 -m venv "$tools"
 "$tools/bin/pip" install --quiet uv
-# PyTorch would add gigabytes to every installation, so its test installs it.
+# PyTorch would add gigabytes to every installation, so its test installs it; jsonatapy needs Rust.
 read -ra extras < <(python3 -c '
 import tomllib
 extras = tomllib.load(open("pyproject.toml", "rb"))["project"]["optional-dependencies"]
-print(*(f"--extra={name}" for name in extras if name != "transformers"))')
-"$tools/bin/uv" pip compile --upgrade --universal --python-version 3.11 "${extras[@]}" \
+print(*(f"--extra={name}" for name in extras if name not in ("jsonata", "transformers")))')
+"$tools/bin/uv" pip compile --upgrade --universal --python-version 3.14 "${extras[@]}" \
   --generate-hashes --no-header --no-emit-index-url --quiet pyproject.toml -o requirements.lock
-"$tools/bin/uv" pip compile --upgrade --universal --python-version 3.11 --no-annotate --no-header \
+"$tools/bin/uv" pip compile --upgrade --universal --python-version 3.14 --no-annotate --no-header \
   --no-emit-index-url --quiet tests/install/airflow.in -o tests/install/airflow.lock
 for folder in . tests/bench/nodered; do
   npm --prefix "$folder" install --package-lock-only --omit-lockfile-registry-resolved \
