@@ -171,7 +171,7 @@ def _content(model: dict[str, Any], path: str) -> bytes | None:
         return None
     try:
         return base64.b64decode(text) if model.get("format") == "base64" else text.encode()
-    except (binascii.Error, ValueError):  # the manager refuses it
+    except binascii.Error, ValueError:  # the manager refuses it
         return None
 
 

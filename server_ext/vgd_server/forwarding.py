@@ -150,7 +150,7 @@ class Forwarder:
                     await self.read(place, _api_url(place, "me"))
                 is_sent = True
             await self.forward(handler, place, headers)
-        except (PeerError, TimeoutError):
+        except PeerError, TimeoutError:
             if is_sent:
                 raise PeerError(
                     "The leading server stopped responding while handling this request, so the "

@@ -92,7 +92,7 @@ def _basic(header: str) -> tuple[str, str] | None:
         return None
     try:
         name, _, password = base64.b64decode(text, validate=True).decode().partition(":")
-    except (binascii.Error, UnicodeDecodeError):
+    except binascii.Error, UnicodeDecodeError:
         return None
     return name, password
 

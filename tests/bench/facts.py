@@ -25,7 +25,7 @@ def machine() -> str:
         cpu = models[0].partition(":")[2].strip() if models else cpu
     try:
         system = platform.freedesktop_os_release()["PRETTY_NAME"]
-    except (OSError, KeyError):
+    except OSError, KeyError:
         system = platform.system()
     memory_gib = psutil.virtual_memory().total / 2**30
     return (

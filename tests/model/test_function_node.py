@@ -118,7 +118,7 @@ def test_a_function_without_a_message_is_refused(function):
 
 
 def test_a_function_may_name_what_only_type_checkers_import():
-    def clean(table: "pd.DataFrame", digits: int = 2) -> "pd.DataFrame":  # noqa: F821
+    def clean(table: "pd.DataFrame", digits: int = 2) -> "pd.DataFrame":  # noqa: F821, UP037
         """Rounds."""
         return table.round(digits)
 

@@ -369,7 +369,7 @@ def is_valid(notebook):
     code = "".join(notebook.cells.values())
     try:
         notebook.fresh()
-    except (FlowError, NameError):
+    except FlowError, NameError:
         return False
     return all(code.count(f'name="{name}"') < 2 for name in "pq")
 

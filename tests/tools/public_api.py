@@ -68,7 +68,7 @@ def _plain(value):
 def parameter_facts(function):
     try:
         parameters = inspect.signature(function).parameters.values()
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return
     for position, each in enumerate(p for p in parameters if p.name not in ("self", "cls")):
         if each.kind in (each.VAR_POSITIONAL, each.VAR_KEYWORD):

@@ -12,9 +12,7 @@ def missing() -> list[str]:
     found = []
     if sys.version_info < (3, 14):
         version = ".".join(map(str, sys.version_info[:3]))
-        found.append(
-            f"Python {version} is too old. Install 3.14, or run: make PYTHON=python3.14"
-        )
+        found.append(f"Python {version} is too old. Install 3.14, or run: make PYTHON=python3.14")
     if importlib.util.find_spec("ensurepip") is None:
         found.append("Python's venv module is missing. Run: apt-get install python3-venv")
     node = shutil.which("node")

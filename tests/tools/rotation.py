@@ -6,9 +6,6 @@ The variable ``ROTATION_DAY`` replaces today with a day from 0 to 4, or with ``a
 import os
 from collections.abc import Sequence
 from datetime import UTC, datetime
-from typing import TypeVar
-
-T = TypeVar("T")
 
 CYCLE_DAYS = 5
 
@@ -18,7 +15,7 @@ def day() -> str:
     return os.environ.get("ROTATION_DAY") or str(today)
 
 
-def todays(cases: Sequence[T]) -> Sequence[T]:
+def todays[T](cases: Sequence[T]) -> Sequence[T]:
     """Return every fifth case. Of fewer than five, some run on two days."""
     if day() == "all" or not cases:
         return cases

@@ -86,7 +86,7 @@ def _read(file: str) -> _Version:
     # Git pipes its versions, or gives them other names, so the content decides.
     try:
         content = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         content = None  # `parse_flow` explains what is wrong
     if isinstance(content, dict) and "nbformat" in content:
         return _read_notebook(content, file)

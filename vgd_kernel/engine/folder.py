@@ -561,7 +561,7 @@ def exists(folder: Path, name: str) -> bool:
     return is_pattern and any(glob.iglob(name, root_dir=folder, recursive=True))
 
 
-def outside(function: Callable[[], ResultT]) -> ResultT:
+def outside[ResultT](function: Callable[[], ResultT]) -> ResultT:
     """Call a function in the process's own working directory, even from the code of a run."""
     folder = current.folder
     if not isinstance(folder, RunFolder):

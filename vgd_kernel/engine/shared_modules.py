@@ -218,7 +218,7 @@ def _autoreload(names: Sequence[str]) -> bool:
     try:
         magics = sys.modules["IPython"].get_ipython().magics_manager.registry["AutoreloadMagics"]
         is_tracked = all(name in magics._reloader.modules_mtimes for name in names)
-    except (KeyError, AttributeError):
+    except KeyError, AttributeError:
         return False
     if is_tracked:
         magics.autoreload("")
@@ -253,7 +253,7 @@ def _imports_of(file: Path) -> Iterator[str]:
     """Yield the top-level modules that a file imports by a fixed name."""
     try:
         tree = parse_python(file.read_bytes())
-    except (OSError, SyntaxError, ValueError):  # not source, or edited and so stale anyway
+    except OSError, SyntaxError, ValueError:  # not source, or edited and so stale anyway
         return
     for node in ast.walk(tree):
         match node:

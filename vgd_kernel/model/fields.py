@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Callable, Iterator
-from typing import Annotated, Any, TypeVar, cast
+from typing import Annotated, Any, cast
 
 from pydantic import (
     BaseModel,
@@ -37,8 +37,6 @@ from vgd_kernel.toolkit.values.typed_inputs import (
     parse_json,
     split_store,
 )
-
-ModelT = TypeVar("ModelT", bound=BaseModel)
 
 
 def _text(value: Any) -> Any:
@@ -86,7 +84,7 @@ def tolerant(info: ValidationInfo) -> bool:
     return bool(info.context and info.context.get(TOLERANT))
 
 
-def checked(method: Callable[[ModelT], ModelT]) -> Any:
+def checked[ModelT: BaseModel](method: Callable[[ModelT], ModelT]) -> Any:
     """Declare a model validator for the entire config, which is skipped when loading for a run."""
 
     def check(self: ModelT, info: ValidationInfo) -> ModelT:

@@ -134,7 +134,7 @@ def _are_plain(data: list[Any]) -> bool:
         return False
     try:
         ids, types = set(map(itemgetter("id"), data)), set(map(itemgetter("type"), data))
-    except (KeyError, TypeError):
+    except KeyError, TypeError:
         return False
     if len(ids) != len(data):  # an ID is repeated
         return False

@@ -230,7 +230,7 @@ def clones(msg: Message, count: int) -> list[Message]:
     seen: set[int] = set()
     try:
         copiers = [(key, _copier(value, seen)) for key, value in nested]
-    except (_IrregularError, RecursionError):
+    except _IrregularError, RecursionError:
         # Only `clone` preserves shared references and copies other classes.
         return [clone(msg) for _ in range(count)]
     result = []
@@ -248,7 +248,7 @@ def copier(value: Any) -> Copier:
         return lambda: value
     try:
         return _copier(value, set())
-    except (_IrregularError, RecursionError):
+    except _IrregularError, RecursionError:
         return partial(clone_value, value)
 
 

@@ -141,7 +141,7 @@ class OutputsFrom:
             return len(value) if isinstance(value, (list, tuple)) else 1
         try:
             return max(0, int(value if value is not None else 1))
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             return 1
 
 

@@ -92,7 +92,7 @@ def _literal(text: str) -> Any:
         if text.strip()[:1] in ("[", "{"):
             value = ast.literal_eval(parse_python(text.strip(), mode="eval"))
             return json.loads(json.dumps(value, allow_nan=False))
-    except (ValueError, TypeError, SyntaxError, MemoryError, RecursionError):
+    except ValueError, TypeError, SyntaxError, MemoryError, RecursionError:
         pass  # no such thing: a text
     return text
 

@@ -166,7 +166,7 @@ def _defines_node(module: str) -> bool:
     try:
         loader: Any = getattr(find_spec(module), "loader", None)
         return re.search(r"\b(?:function_node|NodeSpec)\b", loader.get_source(module)) is not None
-    except (AttributeError, ImportError, TypeError):  # it has no source
+    except AttributeError, ImportError, TypeError:  # it has no source
         return True
 
 

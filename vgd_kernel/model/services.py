@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import field
 from pathlib import Path
-from typing import Any, Concatenate, Generic, Literal, Protocol, TypeVar, runtime_checkable
+from typing import Any, Concatenate, Literal, Protocol, TypeVar, runtime_checkable
 
 from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.model.context import Context
@@ -20,7 +20,6 @@ from vgd_kernel.toolkit.runtime.append_log import Write
 from vgd_kernel.toolkit.security.guard import NO_GUARD, Guard
 
 ThingT = TypeVar("ThingT")
-ThingT_co = TypeVar("ThingT_co", covariant=True)
 ResultT = TypeVar("ResultT")
 
 RESUMED_SINCE = "VGD_RUN_SINCE"
@@ -251,11 +250,11 @@ class HeavyWork(Protocol):
         """
 
 
-class Workplace(Protocol, Generic[ThingT_co]):
+class Workplace[Thing](Protocol):
     """A thread or process that holds one resource, such as an SQLite connection."""
 
     async def call(
-        self, function: Callable[Concatenate[ThingT_co, ...], ResultT], /, *arguments: Any
+        self, function: Callable[Concatenate[Thing, ...], ResultT], /, *arguments: Any
     ) -> ResultT:
         """Call ``function(resource, *arguments)`` there. Calls run one at a time.
 
@@ -323,7 +322,7 @@ def limits_of(service: Callable[[type[FlowLimits]], FlowLimits]) -> FlowLimits:
     """Return the limits of a run, or the defaults if it has none, given ``ctx.service``."""
     try:
         return service(FlowLimits)
-    except (PlatformError, KeyError):
+    except PlatformError, KeyError:
         return FlowLimits()
 
 

@@ -69,7 +69,7 @@ class OpenCall:
         """The first argument if it is a string literal, otherwise empty."""
         try:
             value = ast.literal_eval(parse_python(self.arguments[0].strip(), mode="eval"))
-        except (IndexError, SyntaxError, ValueError):
+        except IndexError, SyntaxError, ValueError:
             return ""
         return value if isinstance(value, str) else ""
 

@@ -420,7 +420,7 @@ def _lambda_as_def(function: FunctionType) -> str | None:
     code = function.__code__
     try:
         tree = parse_python("".join(inspect.findsource(function)[0]))
-    except (OSError, SyntaxError):
+    except OSError, SyntaxError:
         return None
     spans = [((a, x), (b, y)) for a, b, x, y in code.co_positions() if x or y]
     matches = [
@@ -473,7 +473,7 @@ def source_of(value: Any) -> str | None:
         return source
     try:
         return textwrap.dedent(inspect.getsource(value))
-    except (OSError, TypeError):
+    except OSError, TypeError:
         pass
     if not isinstance(value, type):
         return None

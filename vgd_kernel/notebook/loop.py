@@ -39,7 +39,7 @@ class EngineLoop:
         while True:
             try:
                 return self.loop.run_forever()
-            except (KeyboardInterrupt, SystemExit):  # asyncio lets these end the loop
+            except KeyboardInterrupt, SystemExit:  # asyncio lets these end the loop
                 logger.exception("A task or callback tried to stop the thread of all flows")
 
     def wait(

@@ -4,15 +4,13 @@ from __future__ import annotations
 
 import traceback
 from collections.abc import Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.reporting.errors import CODE
 from vgd_kernel.engine.reporting.verdict import Failure
 from vgd_kernel.model.errors import FlowError, RunFailedError, group_by_package, user_frames
 from vgd_kernel.toolkit.security.redaction import redact_code
-
-ErrorT = TypeVar("ErrorT", bound=FlowError)
 
 MAX_FRAMES = 20
 """The innermost frames that are shown, so that an endless recursion does not fill the screen."""
@@ -41,7 +39,7 @@ def run_failed(
     return error
 
 
-def with_traceback_of(
+def with_traceback_of[ErrorT: FlowError](
     error: ErrorT, cause: BaseException | None, entry: Mapping[str, Any]
 ) -> ErrorT:
     """Add the frames of a step's own code to an error as a note, and return the error.

@@ -91,6 +91,6 @@ def _versions(list_files: ListFiles) -> _Versions:
                 status = file.stat()
                 if status.st_size:  # merely opening a database creates an empty log
                     versions.add((path, status.st_mtime_ns, status.st_size))
-    except (OSError, VgdError):  # the files are gone
+    except OSError, VgdError:  # the files are gone
         return frozenset()
     return frozenset(versions)

@@ -18,7 +18,7 @@ def read_json(text: bytes, what: str) -> Any:
     try:
         with without_collector():  # it would take most of the time
             return msgspec.json.decode(text)
-    except (msgspec.MsgspecError, UnicodeDecodeError):
+    except msgspec.MsgspecError, UnicodeDecodeError:
         pass  # half surrogates and huge numbers are JSON too; the slow reader has the better error
     except RecursionError:
         raise _not_json(what, "it is nested too deeply") from None

@@ -26,7 +26,7 @@ def local_zone() -> str:
         try:
             name = tzlocal.reload_localzone().key  # reload, since TZ may have changed
             zone = ZoneInfo(name)
-        except (ZoneInfoNotFoundError, ValueError, OSError, LookupError):
+        except ZoneInfoNotFoundError, ValueError, OSError, LookupError:
             pass  # reported below
     year = datetime.now().astimezone().year
     # a name from a configuration file may not match this process's clock
@@ -82,6 +82,6 @@ def moment_in(text: str, timezone: str = "") -> str:
         if moment.tzinfo is not None:
             return text
         zoned = moment.replace(tzinfo=ZoneInfo(timezone)) if timezone else moment.astimezone()
-    except (ValueError, OSError, ZoneInfoNotFoundError):
+    except ValueError, OSError, ZoneInfoNotFoundError:
         return text
     return zoned.isoformat()

@@ -89,7 +89,7 @@ def write(value: Any, path: str = "msg", depth: int = 0) -> Any:
             case "plotly":
                 return _write_figure(value, inner)
         return _write_scalar(value, path)
-    except (TypeError, ValueError, AssertionError, AttributeError, NotImplementedError):
+    except TypeError, ValueError, AssertionError, AttributeError, NotImplementedError:
         name = f"{kind.__module__}.{kind.__qualname__}"
         raise MessageError(f"{path} is a {name} that cannot be stored without loss") from None
 

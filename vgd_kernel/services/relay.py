@@ -35,7 +35,7 @@ def ask_relay(address: str, body: Mapping[str, Any], wait_s: float = TIMEOUT_S) 
         ) from None
     try:
         answer = dict(response.json())
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         answer = {}
     if not response.is_success or not answer:
         fallback = f"The hub's service answered with status {response.status_code}."

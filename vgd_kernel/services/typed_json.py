@@ -87,7 +87,7 @@ def write(value: Any, *, truncate: bool = False) -> Any:
         return {MARK: "bytes", "data": base64.b64encode(value).decode()}
     try:
         return _write_other(value, truncate=truncate)
-    except (TypeError, ValueError):  # a kind of table or array that only its own library knows
+    except TypeError, ValueError:  # a kind of table or array that only its own library knows
         return to_jsonable(value)
 
 

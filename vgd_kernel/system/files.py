@@ -205,7 +205,7 @@ def read_json_object(path: Path) -> dict[str, Any]:
     """Return the JSON object in a file; an empty one if the file is missing or damaged."""
     try:
         value = json.loads(path.read_text("utf-8-sig"))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return {}
     return value if isinstance(value, dict) else {}
 
@@ -279,7 +279,7 @@ def lock_file(file: IO[Any] | int, *, wait: bool = False, per_process: bool = Fa
         (posix.lockf if per_process else posix.flock)(
             file, posix.LOCK_EX if wait else posix.LOCK_EX | posix.LOCK_NB
         )
-    except (BlockingIOError, PermissionError):
+    except BlockingIOError, PermissionError:
         if wait:
             raise
         return False
@@ -299,7 +299,7 @@ def lock_byte(descriptor: int, position: int) -> bool:
         else:
             with _positioned(descriptor, position):
                 os.lockf(descriptor, os.F_TLOCK, 1)
-    except (BlockingIOError, PermissionError):
+    except BlockingIOError, PermissionError:
         return False
     return True
 

@@ -29,5 +29,5 @@ def parse_retry_after(header: str, now_s: float) -> float | None:
     try:
         date = parsedate_tz(header)
         return max(0.0, mktime_tz(date) - now_s) if date else None
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None

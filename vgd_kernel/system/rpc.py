@@ -31,7 +31,7 @@ async def read_framed(reader: asyncio.StreamReader, max_bytes: int) -> bytes | N
     try:
         size = int.from_bytes(await reader.readexactly(4))
         return await reader.readexactly(size) if size <= max_bytes else None
-    except (EOFError, OSError):
+    except EOFError, OSError:
         return None
 
 

@@ -5,11 +5,9 @@ import logging
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager, suppress
-from typing import Any, TypeVar
+from typing import Any
 
 logger = logging.getLogger(__name__)
-
-T = TypeVar("T")
 
 
 class TaskSet:
@@ -43,7 +41,7 @@ class TaskSet:
         await cancel_and_wait(*self._tasks - {asyncio.current_task()}, ignore_errors=True)
 
 
-def run_blocking(work: Coroutine[Any, Any, T]) -> T:
+def run_blocking[T](work: Coroutine[Any, Any, T]) -> T:
     """Like `asyncio.run`, but it also works in a thread whose loop is running, as in a kernel."""
     if not _has_running_loop():
         return asyncio.run(work)

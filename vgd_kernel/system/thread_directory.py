@@ -29,7 +29,7 @@ def _unshare() -> Callable[[int], int] | None:
 
     try:
         unshare = ctypes.PyDLL(None).unshare  # keeps the GIL, which is slow to get back
-    except (OSError, AttributeError):
+    except OSError, AttributeError:
         return None
     results: list[int] = []
     probe = threading.Thread(target=lambda: results.append(unshare(_CLONE_FS)))

@@ -56,7 +56,7 @@ def _rows(table, task: Task):
     try:
         rows = [sorted(row.items()) for row in pd.DataFrame(table).to_dict("records")]
         return rows if task.is_ordered else sorted(rows)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return table
 
 

@@ -89,7 +89,7 @@ class Trial(ExitStack):
             port = self.port
             try:
                 return connect(f"ws://127.0.0.1:{port}{path}", proxy=None) if port else None
-            except (OSError, InvalidHandshake):
+            except OSError, InvalidHandshake:
                 return None
 
         return self.enter_context(self.until(opened))

@@ -103,5 +103,5 @@ def may_be_made() -> bool:
     try:
         with Islands().raised("x"):
             return True
-    except (OSError, AssertionError):
+    except OSError, AssertionError:
         return False

@@ -3,7 +3,7 @@
 import itertools
 from collections import OrderedDict, deque
 from collections.abc import Iterator, Sequence
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from vgd_kernel.engine.scheduling.sizes import estimated_bytes
 from vgd_kernel.model.errors import FlowError
@@ -75,7 +75,7 @@ def _part(value: Any, step: str | int) -> Any:
         if isinstance(value, (set, frozenset)):
             return list(value)[int(step)]
         return value[int(step)]
-    except (StopIteration, IndexError, KeyError, TypeError, ValueError):
+    except StopIteration, IndexError, KeyError, TypeError, ValueError:
         raise FlowError(
             f"{step!r} is not a valid key or index for this {type(value).__name__}."
         ) from None
@@ -84,10 +84,8 @@ def _part(value: Any, step: str | int) -> Any:
 MAX_BUFFER_BYTES = 1024**3
 """A quarter of the memory of a small computer."""
 
-ItemT = TypeVar("ItemT")
 
-
-class BoundedBuffer(Generic[ItemT]):
+class BoundedBuffer[ItemT]:
     """A buffer that evicts its oldest items beyond a maximum count or total message size."""
 
     def __init__(self, most: int, *, max_bytes: int = MAX_BUFFER_BYTES) -> None:

@@ -159,7 +159,7 @@ class Hooks:
 def _takes_done(hook: Hook) -> bool:
     try:
         parameters = read_signature(hook).parameters.values()
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return False
     positional = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
     needed = [p for p in parameters if p.kind in positional and p.default is p.empty]

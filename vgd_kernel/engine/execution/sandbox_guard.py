@@ -170,7 +170,7 @@ class PolicyGuard(Guard):
     def _site(self) -> SandboxSite:
         try:
             site: SandboxSite = self._service(SandboxSite)
-        except (PlatformError, KeyError):
+        except PlatformError, KeyError:
             return SandboxSite()
         return site
 

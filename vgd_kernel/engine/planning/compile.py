@@ -543,7 +543,7 @@ def _key(cls: type[Node], entry: Mapping[str, Any]) -> tuple[type[Node], bytes] 
     data = {name: value for name, value in entry.items() if name not in DOCUMENT_FIELDS}
     try:
         return cls, msgspec.msgpack.encode(data)  # as in JSON, but 1, 1.0 and true are different
-    except (TypeError, ValueError, OverflowError, RecursionError):
+    except TypeError, ValueError, OverflowError, RecursionError:
         return None
 
 

@@ -32,7 +32,7 @@ class _Recalled:
     def matches(self, value: Any) -> bool:
         try:
             return value is self.copy or bool(value == self.copy)
-        except (ValueError, TypeError, RecursionError):  # tables, cycles
+        except ValueError, TypeError, RecursionError:  # tables, cycles
             return False
 
 

@@ -404,7 +404,7 @@ class _Commit:
     def __init__(self, wait: Callable[[], Awaitable[None]]) -> None:
         self._wait = wait
 
-    def __await__(self) -> Generator[Any, None, None]:
+    def __await__(self) -> Generator[Any]:
         return self._wait().__await__()
 
 

@@ -109,7 +109,7 @@ def release_stale_locks(
 
 
 def _release_in_stores(
-    flow: "_Flow", stores: Sequence[NamedStore], restarted: Iterable[str]
+    flow: _Flow, stores: Sequence[NamedStore], restarted: Iterable[str]
 ) -> Iterator[tuple[str, str]]:
     """Reset the context values that are only locks; warn of them and of those that may be."""
     results = {id: flow.locks_and_suspects(id) for id in restarted}

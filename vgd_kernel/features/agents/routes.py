@@ -94,7 +94,7 @@ class OffersHandler(VGDHandler):
         }
         try:
             answer = await self._ask(name, offer, "/".join(below.split("/")[2:]), headers)
-        except (UnknownDeploymentError, UnknownNodeError):
+        except UnknownDeploymentError, UnknownNodeError:
             raise
         except (VgdError, aiohttp.ClientError, TimeoutError) as error:
             self.set_header("Retry-After", "1")
@@ -114,7 +114,7 @@ class OffersHandler(VGDHandler):
                 async for chunk in answer.content.iter_any():
                     self.write(chunk)
                     await self.flush()
-            except (aiohttp.ClientError, StreamClosedError):
+            except aiohttp.ClientError, StreamClosedError:
                 request.connection.close()  # a truncated response must not look complete
 
     async def _ask(

@@ -78,7 +78,7 @@ class PageHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):  
         try:
             await self.write_message({"id": id, "canvas": canvas, "edit": edit})
             frame = await asyncio.wait_for(answer, PAGE_TIMEOUT_S)
-        except (TimeoutError, websocket.WebSocketClosedError):
+        except TimeoutError, websocket.WebSocketClosedError:
             raise FlowError(_NO_ANSWER) from None
         finally:
             del self._waiting[id]

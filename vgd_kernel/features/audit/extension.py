@@ -112,7 +112,7 @@ def change_in(header: str) -> dict[str, Any] | None:
     """Parse the change that a space reports. The header is untrusted input."""
     try:
         change = json.loads(header)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     shapes = {"name": str, "id": str, "before": dict, "after": dict}
     if not isinstance(change, dict):
@@ -145,7 +145,7 @@ class Watch:
         """Await a step, so that a failure to describe a change does not block the change."""
         try:
             await step
-        except (ElsewhereError, VgdError):  # another server or the handler reports it
+        except ElsewhereError, VgdError:  # another server or the handler reports it
             self._is_known = False
         except Exception:  # boundary: the entry is written without before and after
             logger.exception("Cannot write an audit log entry for %s", self.handler.request.path)

@@ -37,7 +37,7 @@ def period(words: str, now: datetime) -> Period:
         if re.search(r"\d ?M\b", words):  # "M" could mean months or minutes
             raise ValueError(words)
         return _period(" ".join(words.lower().split()), now)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         raise FlowError(
             f"Could not parse the time {words[:80]!r}. Use a phrase such as today, yesterday, "
             "monday, 'last week', 'this month', '3 days' or '2 weeks ago', or a date such as "

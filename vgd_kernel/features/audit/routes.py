@@ -62,7 +62,7 @@ class FlowWatch(StoredWatch):
                 self.handler.contents_manager.get(key, type="file", format="text")
             )
             document = await asyncio.to_thread(FlowDocument.from_json, file["content"])
-        except (web.HTTPError, VgdError):
+        except web.HTTPError, VgdError:
             return None
         return {NODES: await asyncio.to_thread(node_facts, document.entries())}
 

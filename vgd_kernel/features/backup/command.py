@@ -41,7 +41,7 @@ class BackupCommand:
         last_line = last_lines(errors)
         try:
             reason = str(json.loads(last_line)["error"])
-        except (ValueError, TypeError, KeyError):
+        except ValueError, TypeError, KeyError:
             reason = (
                 f"`vgd backup` exited with code {process.returncode} "
                 f"({last_line or 'no message'}). Run it in a terminal to see why."

@@ -431,7 +431,7 @@ def _open_authority(folder: Path) -> Authority | None:
     try:
         is_plain = all(file.resolve() == file for file in folder.iterdir())
         return Authority(folder) if is_plain else None
-    except (OSError, PlatformError):
+    except OSError, PlatformError:
         return None
 
 

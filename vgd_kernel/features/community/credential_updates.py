@@ -144,5 +144,5 @@ def _renewals(id: str, stored: Mapping[str, Mapping[str, str]]) -> Values:
     """Return the stored renewals of a node, by the digest of the credentials that they replace."""
     try:
         return dict(json.loads(stored[_PLACE + id][_FIELD]))
-    except (LookupError, ValueError, TypeError):
+    except LookupError, ValueError, TypeError:
         return {}

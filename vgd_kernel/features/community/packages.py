@@ -61,7 +61,7 @@ def package_at(folder: Path) -> Package | None:
         sets = manifest["node-red"].get("nodes") or {}
         forms = [(folder / path).with_suffix(".html") for path in sets.values()]
         name, version = str(manifest["name"]), str(manifest.get("version", ""))
-    except (OSError, ValueError, LookupError, TypeError, AttributeError):
+    except OSError, ValueError, LookupError, TypeError, AttributeError:
         return None  # Node-RED skips it too
     written_ns = max(map(modified_ns, (file, *forms)))
     return Package(name, version, folder.resolve(), written_ns, bool(sets))

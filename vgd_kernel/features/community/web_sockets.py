@@ -114,7 +114,7 @@ async def relay_socket(
                 protocols=scope.get("subprotocols") or (),
                 max_msg_size=MAX_MESSAGE_BYTES,
             )
-        except (aiohttp.ClientError, TimeoutError):
+        except aiohttp.ClientError, TimeoutError:
             await send({"type": "websocket.close"})
             return
         async with inner:

@@ -65,7 +65,7 @@ class Activity:
         try:
             os.write(descriptor, self._memory)  # allocates it: a write to a hole could crash
             self._memory = mmap.mmap(descriptor, len(self._memory))
-        except (OSError, ValueError):
+        except OSError, ValueError:
             os.close(descriptor)
         else:
             self.descriptor = descriptor

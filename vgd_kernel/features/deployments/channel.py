@@ -32,7 +32,7 @@ class Channel(FramedStream):
         text = await read_framed(self.reader, MAX_FRAME_BYTES)
         try:
             data = text and json.loads(text)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return None
         return data if isinstance(data, dict) else None
 

@@ -78,7 +78,7 @@ class Heartbeat:
             for connection in tuple(self._listeners):
                 try:
                     connection.send(b".")
-                except (BlockingIOError, ssl.SSLWantWriteError):
+                except BlockingIOError, ssl.SSLWantWriteError:
                     continue  # the peer is not reading, so it still has beats buffered
                 except OSError:
                     connection.close()
@@ -99,7 +99,7 @@ class Heartbeat:
     def _handshake(self, connection: ssl.SSLSocket) -> None:
         try:
             connection.do_handshake()
-        except (ssl.SSLWantReadError, ssl.SSLWantWriteError):
+        except ssl.SSLWantReadError, ssl.SSLWantWriteError:
             self._handshakes[connection] -= 1
             if self._handshakes[connection]:
                 return
@@ -121,7 +121,7 @@ async def is_running(wires_address: str, limit_s: float) -> bool:
                 return await reader.read(1) == ZMTP_SIGNATURE
             finally:
                 writer.transport.abort()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
 
 

@@ -461,7 +461,7 @@ async def is_alive(link: Link, newcomer: WorkerCard) -> bool:
         try:
             async with awake_timeout(ANSWER_S if _looks_alike(link, newcomer) else DISMISSAL_S):
                 await link.request("ping")
-        except (TimeoutError, WorkerLostError):
+        except TimeoutError, WorkerLostError:
             if _looks_alike(link, newcomer):
                 return False
         except VgdError:  # an older worker answers that it does not know the request

@@ -61,7 +61,7 @@ class Assessment:
         try:
             async with asyncio.timeout(ANSWER_LIMIT_S):
                 answer = await ask_replica(self._deployments, id, "heal.inventory")
-        except (VgdError, TimeoutError):
+        except VgdError, TimeoutError:
             return None
         return {node: Holding(**holding) for node, holding in answer.items()}
 

@@ -132,7 +132,7 @@ def _parsed(code: str) -> tuple[ast.Module, list[ast.stmt]]:
     """Return the syntax tree, and its top-level statements if the code defines ``handle``."""
     try:
         tree = parse_python(code)
-    except (SyntaxError, ValueError):  # the node does not run
+    except SyntaxError, ValueError:  # the node does not run
         tree = parse_python("")
     is_module = any(getattr(each, "name", "") == "handle" for each in tree.body)
     return tree, tree.body if is_module else []

@@ -20,7 +20,7 @@ def read_names(file: Path) -> list[str]:
     """Return a list; an empty one when it cannot be read."""
     try:
         return [str(name) for name in json.loads(file.read_text("utf-8"))]
-    except (OSError, ValueError, TypeError):
+    except OSError, ValueError, TypeError:
         return []
 
 

@@ -322,7 +322,7 @@ def text_of(file: Path) -> str:
     """Return the content of a file; an empty string if it cannot be read."""
     try:
         return file.read_text("utf-8")
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return ""
 
 
@@ -334,7 +334,7 @@ def listing(file: Path, text: str) -> str:
             return json.dumps([*map(_without_credentials, entries)], indent=1, ensure_ascii=False)
         if file.suffix == ".ipynb":
             return "\n".join(_notebook_lines(file, json.loads(text)))
-    except (FlowSyntaxError, ValueError, LookupError, TypeError, AttributeError):
+    except FlowSyntaxError, ValueError, LookupError, TypeError, AttributeError:
         pass  # it does not run, either
     return text
 

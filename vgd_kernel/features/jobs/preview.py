@@ -83,7 +83,7 @@ def preview(fields: Mapping[str, Any], checks: JobValidator, now: float) -> Prev
                 break
             times.append(due)
         when = in_words(job.trigger)
-    except (FieldError, CronError):
+    except FieldError, CronError:
         pass  # already among the problems
     return Preview(tuple(problems.items()), when, tuple(times), tuple(warnings))
 

@@ -91,7 +91,7 @@ def read_time(job: Job, text: str, *, field: str, is_end: bool = False) -> float
             seconds = max(passes) if is_end else min(passes)
         if 0 <= seconds < _YEAR_9999:
             return seconds
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         pass
     problem = (
         f"{text!r} is not a valid date or time (1970 or later). Use the format 2026-03-01 or "
@@ -151,7 +151,7 @@ def zone(name: str) -> ZoneInfo:
     """
     try:
         return ZoneInfo(name)
-    except (ZoneInfoNotFoundError, ValueError, OSError):
+    except ZoneInfoNotFoundError, ValueError, OSError:
         raise CronError(
             f"Unknown time zone {name!r}. Use an IANA name such as 'Europe/Berlin' or 'UTC'."
         ) from None

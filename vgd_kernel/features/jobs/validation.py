@@ -294,7 +294,7 @@ class JobValidator:
             path = self.path(job.target)
             is_newer = path.stat().st_mtime > (run.started or run.scheduled)
             declared = read_parameters(path) if is_newer else None
-        except (OSError, FieldError, TargetError):
+        except OSError, FieldError, TargetError:
             return []  # the new run reports it
         passed = {*run.parameters, run.due_parameter, *STARTING}
         names = ", ".join(name for name in declared or () if name not in passed)

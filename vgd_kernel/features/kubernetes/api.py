@@ -201,7 +201,7 @@ class KubernetesApi:
 def _cause(answer: httpx.Response) -> str:
     try:
         return str(answer.json()["message"])
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return f"{answer.status_code} {answer.reason_phrase}"
 
 

@@ -41,7 +41,7 @@ def seconds_of(moment: Moment, now_s: float) -> float:
             shown = datetime.combine(today, time(*map(int, text.split(":"))))  # type: ignore[arg-type]  # at most three
             return (shown - timedelta(days=shown.timestamp() > now_s)).timestamp()
         return datetime.fromisoformat(text).timestamp()
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         raise FlowError(
             f"Invalid time {text[:40]!r}. Use a duration ago (10m, 2h), a time of day (14:05), or "
             "a date and time (2026-03-01T14:05)."

@@ -163,7 +163,7 @@ class Influx:
             if self.version == "victoria":
                 return _metric_rows(data["data"])
             results = [_influxql_rows(result) for result in data["results"]]
-        except (ValueError, LookupError, TypeError, csv.Error):
+        except ValueError, LookupError, TypeError, csv.Error:
             raise InfluxError(
                 f"Unexpected response for version {self.version}, starting with "
                 f"{answer.body[:60]!r}. Check the address and the version.",
@@ -180,7 +180,7 @@ def check(answer: HttpAnswer) -> None:
     try:
         data = json.loads(reason)
         reason = str(data.get("message") or data["error"]) + _first_detail(data.get("data"))
-    except (ValueError, LookupError, AttributeError):
+    except ValueError, LookupError, AttributeError:
         pass  # then its text is the reason
     advice = _ADVICE.get(answer.status, "Check the address and the database's log.")
     if any(word in reason.lower() for word in ("exceed", "no space", "read-only")):

@@ -90,7 +90,7 @@ def admit(
     try:
         key = _token_key(base64.b64decode(request["secret"]))
         new = Status(check_name(request["name"]), str(Address.parse(request["address"])))
-    except (KeyError, ValueError, TypeError, AttributeError):
+    except KeyError, ValueError, TypeError, AttributeError:
         raise GroupError("Invalid join request. It needs secret, name and address.") from None
     look = [steps.get(key), steps.get_below(SERVERS)]
     token, servers = etcd.transact(then=look, retry_for_s=TIMEOUT_S).items
@@ -195,7 +195,7 @@ def _is_trusted(certificate: bytes, root: bytes, fingerprint: bytes) -> bool:
     try:
         authority = x509.load_pem_x509_certificate(root)
         x509.load_der_x509_certificate(certificate).verify_directly_issued_by(authority)
-    except (ValueError, TypeError, InvalidSignature):
+    except ValueError, TypeError, InvalidSignature:
         return False
     return authority.fingerprint(SHA256()) == fingerprint
 

@@ -102,7 +102,7 @@ class Etcd:
     def _is_own_up(self) -> bool:
         try:
             status = self.ask(self.addresses[0], "maintenance/status", {}, slowness=0.3)
-        except (NoMajorityError, EtcdRefusedError):
+        except NoMajorityError, EtcdRefusedError:
             return False
         return not status.get("isLearner")
 
@@ -209,5 +209,5 @@ def _explain(error: Etcd3Exception) -> tuple[int, str]:
     try:
         body = json.loads(detail)
         return int(body["code"]), str(body["message"])
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return 0, "its certificate is not accepted" if "SSL" in detail else "no response"

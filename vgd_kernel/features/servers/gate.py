@@ -201,7 +201,7 @@ async def receive(reader: StreamReader) -> Json:
     try:
         async with asyncio.timeout(SILENCE_LIMIT_S):
             data = json.loads(await reader.readline())
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         data = None
     if not isinstance(data, dict):
         raise PeerError("the peer closed the connection, or is not a VisualGridDev server")

@@ -8,7 +8,7 @@ import hmac
 import time
 from collections.abc import Iterable, Iterator, Mapping
 from importlib import metadata
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any
 
 import msgspec
 from fastapi import FastAPI, Query, Request, Response
@@ -55,8 +55,6 @@ from vgd_kernel.model.errors import FlowError, PeerError, VgdError
 from vgd_kernel.system import http
 from vgd_kernel.system.http import is_local_host, is_own_origin
 from vgd_kernel.system.tasks import wait_for_event
-
-BodyT = TypeVar("BodyT")
 
 MAX_BODY_BYTES = 16 * 2**20
 MAX_ROWS = 10_000
@@ -116,7 +114,7 @@ class PredictResponse(msgspec.Struct):
     node_id: str
 
 
-async def read_body(request: Request, kind: type[BodyT]) -> BodyT:
+async def read_body[BodyT](request: Request, kind: type[BodyT]) -> BodyT:
     """Parse a body as JSON, whatever its content type, with msgspec, which is much faster.
 
     Raises:

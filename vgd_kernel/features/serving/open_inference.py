@@ -165,7 +165,7 @@ def array_of(values: Any, tensor: Tensor) -> Any:
                 array = exact.astype(dtype)
             if dtype.kind == "f" or (array == exact).all():
                 return array
-    except (ValueError, ArithmeticError):
+    except ValueError, ArithmeticError:
         pass  # the same message as for a wrong type
     raise DataError(
         f"Got {str(values)[:80]} for {tensor.name}; expected values of type {tensor.datatype} in "

@@ -183,5 +183,5 @@ def with_weights(content: bytes, read: Callable[[str], bytes]) -> bytes:
         return with_changed_field(
             content, _GRAPH, lambda graph: with_changed_field(graph, _INITIALIZER, tensor)
         )
-    except (LookupError, ValueError):
+    except LookupError, ValueError:
         return content

@@ -318,5 +318,5 @@ def _numbers(metrics: Mapping[str, float]) -> dict[str, float]:
 def _user_name() -> str:
     try:
         return getpass.getuser()
-    except (KeyError, OSError):  # a container whose user has no name
+    except KeyError, OSError:  # a container whose user has no name
         return "unknown"

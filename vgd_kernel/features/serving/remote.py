@@ -65,7 +65,7 @@ class RemoteModel:
             if status == 200:
                 return msgspec.json.decode(answer, type=kind)
             reason = str(msgspec.json.decode(answer)["error"])[:1000]
-        except (ValueError, LookupError, TypeError, RecursionError):
+        except ValueError, LookupError, TypeError, RecursionError:
             reason = (
                 f"{answer[:200].decode(errors='replace')}. Check that `vgd model serve` is "
                 "running there."

@@ -21,7 +21,7 @@ async def predict_each(batcher: Batcher, rows: Rows, on_error: OnError) -> RowPr
         start, end = pending.pop()
         try:
             results = await batcher.run(rows[start:end])
-        except (BusyError, SandboxError):
+        except BusyError, SandboxError:
             raise
         except FlowError as error:
             if error_type(error) == ColumnError.__name__ and _have_same_columns(rows):

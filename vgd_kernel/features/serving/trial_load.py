@@ -105,7 +105,7 @@ def _run(trial: _Trial) -> str:
         return ""
     try:
         return str(json.loads(child.stdout.splitlines()[-1])["failure"])
-    except (LookupError, TypeError, ValueError):  # it crashed
+    except LookupError, TypeError, ValueError:  # it crashed
         last_line = child.stderr.decode(errors="replace").strip().rpartition("\n")[2]
         return f"The process ended with code {child.returncode}. {last_line}".strip()
 

@@ -71,7 +71,7 @@ def _parsed_type(text: Any) -> type | None:
     """Return the type of the value that a text is in JSON, or None if it is not JSON."""
     try:
         return type(json.loads(text))
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None
 
 
@@ -83,7 +83,7 @@ def typed_array(texts: Texts, kinds: Sequence[Any] = ()) -> Any:
         if str(kind).count(":") * len(values) > _MOST_CELLS:
             return None
         array = pa.array(values, kind)
-    except (pa.ArrowException, OverflowError, TypeError, ValueError):
+    except pa.ArrowException, OverflowError, TypeError, ValueError:
         return None
     for start in range(0, len(texts), _CHECKED_ROWS):
         part = slice(start, start + _CHECKED_ROWS)

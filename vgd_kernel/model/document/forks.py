@@ -73,7 +73,7 @@ class Forks:
     def _on_event_branch(self, listener: Entry, msg: Message) -> Message:
         try:
             source = str(msg[_EVENT_PROPERTIES[listener["type"]]]["source"]["id"])
-        except (KeyError, TypeError):  # a user has sent this message to the node
+        except KeyError, TypeError:  # a user has sent this message to the node
             source = ""
         if source in self.listeners[listener["id"]]:
             return msg

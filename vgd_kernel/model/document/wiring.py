@@ -8,14 +8,12 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from graphlib import CycleError, TopologicalSorter
-from typing import Any, TypeVar
+from typing import Any
 
 from vgd_kernel.model.flow import FlowDocument
 
 STRUCTURAL_TYPES = frozenset({"tab", "group", "subflow"})
 """The types of entries that are not nodes."""
-
-T = TypeVar("T")
 
 
 def is_structural(type_name: str) -> bool:
@@ -41,7 +39,7 @@ def wires_of(entry: Mapping[str, Any]) -> Iterator[tuple[int, str]]:
                 yield port, target
 
 
-def reachable(starts: Iterable[T], following: Callable[[T], Iterable[T]]) -> list[T]:
+def reachable[T](starts: Iterable[T], following: Callable[[T], Iterable[T]]) -> list[T]:
     """Return the starts and all that ``following`` leads to, each once and the nearest first."""
     ordered = list(dict.fromkeys(starts))
     visited = set(ordered)

@@ -32,7 +32,7 @@ def try_table_function(
     try:
         function = load_table_function(source, names, where="")
         return checked_table(function(*tables, **arguments))
-    except (OSError, ImportError):
+    except OSError, ImportError:
         return None
     except ExpressionError as error:
         if isinstance(error.__cause__, OSError | ImportError):  # from the module's own code

@@ -138,7 +138,7 @@ class Sockets:
     def _message(self, data: str | bytes) -> Any:
         try:
             value: Any = parse_json(data if isinstance(data, str) else data.decode())
-        except (ExpressionError, UnicodeDecodeError):
+        except ExpressionError, UnicodeDecodeError:
             value = data
         return value if isinstance(value, (dict, list)) else {"payload": value}
 

@@ -53,7 +53,7 @@ def compile_schema(schema: Any) -> Callable[[Any], list[Finding]]:
     cls = jsonschema.validators.extend(plain, {"$ref": partial(_follow, plain.VALIDATORS["$ref"])})
     try:
         plain.check_schema(schema)
-    except (jsonschema.SchemaError, RecursionError):
+    except jsonschema.SchemaError, RecursionError:
         raise failed from None
     validator = cls(schema, registry=referencing.Registry())
 

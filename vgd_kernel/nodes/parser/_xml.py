@@ -66,7 +66,7 @@ def _read_quickly(text: str, builder: _Builder) -> bool:
     parser.SkippedEntityHandler = _refuse_entity
     try:
         parser.Parse(text, True)
-    except (expat.ExpatError, UnicodeEncodeError, _OwnEntityError):
+    except expat.ExpatError, UnicodeEncodeError, _OwnEntityError:
         return builder.finished
     return builder.finished
 

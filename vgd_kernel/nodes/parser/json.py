@@ -146,5 +146,5 @@ def _parsed(text: str) -> Any:
 def _written(value: Any, indent: int | None) -> str:
     try:
         return to_json_text(value, indent)
-    except (ValueError, TypeError, RecursionError):
+    except ValueError, TypeError, RecursionError:
         raise ExpressionError("Failed to convert payload") from None

@@ -60,7 +60,7 @@ class Yaml(Node):
             elif type_name(value) == "object":
                 try:
                     text = dump_yaml(value)
-                except (TypeError, RecursionError):
+                except TypeError, RecursionError:
                     raise ExpressionError("Failed to convert payload") from None
                 put(msg, text)
             elif value is not UNDEFINED:

@@ -260,7 +260,7 @@ class Joiner:
             try:
                 parts, payload = msg["parts"], msg["payload"]
                 group, index = groups[parts["id"]], parts["index"]
-            except (KeyError, TypeError):
+            except KeyError, TypeError:
                 return receive(msg)
             items = group.items
             if index != len(items) or not group.is_row or "property" in parts:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from functools import cmp_to_key
-from typing import Any, ClassVar, Literal, TypeVar
+from typing import Any, ClassVar, Literal
 
 from pydantic import Field
 
@@ -26,8 +26,6 @@ from vgd_kernel.toolkit.js.jsonata import compile_jsonata
 from vgd_kernel.toolkit.js.jsonata_errors import JsonataError
 from vgd_kernel.toolkit.js.values import less, strict_equal, to_number, to_text
 from vgd_kernel.toolkit.values.typed_inputs import compile_input, compile_target
-
-ItemT = TypeVar("ItemT")
 
 INVALID = "Invalid JSONata expression in sort node"
 """The prefix of errors in the sort key."""
@@ -218,7 +216,7 @@ class SequenceSorter:
 # The order of values in JavaScript, for sorting.
 
 
-def ordered(
+def ordered[ItemT](
     items: list[ItemT], key: Callable[[ItemT], Any] | None, *, descending: bool, numbers: bool
 ) -> list[ItemT]:
     """Sort items by JavaScript's comparison. Values that cannot be compared count as smaller.

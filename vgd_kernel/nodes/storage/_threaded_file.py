@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol, TypeVar
 
 from vgd_kernel.model import Context
 
@@ -14,11 +14,10 @@ class _Closable(Protocol):
     def close(self) -> None: ...
 
 
-FileT = TypeVar("FileT", bound=_Closable)
 ResultT = TypeVar("ResultT")
 
 
-class ThreadedFile(Generic[FileT]):
+class ThreadedFile[FileT: _Closable]:
     """Runs operations on one file in order, in a thread. It opens lazily, retrying on failure."""
 
     def __init__(self, ctx: Context, open_file: Callable[[], FileT]) -> None:

@@ -223,6 +223,6 @@ def _call_site(call: Call) -> ast.Call | None:
 def _calls_in(source: str) -> dict[tuple[int | None, int | None], ast.Call]:
     try:
         calls = [each for each in ast.walk(parse_python(source)) if isinstance(each, ast.Call)]
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return {}
     return {(each.end_lineno, each.end_col_offset): each for each in calls}

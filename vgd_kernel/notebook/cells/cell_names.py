@@ -54,7 +54,7 @@ def names_in(source: str) -> CellNames:
     try:
         with warnings.catch_warnings(action="ignore"):  # running the cell reports them
             tree = parse_python(TransformerManager().transform_cell(source))
-    except (SyntaxError, ValueError, RecursionError):
+    except SyntaxError, ValueError, RecursionError:
         return CellNames()
     inputs: set[str] = set()
     assigned: set[str] = set()

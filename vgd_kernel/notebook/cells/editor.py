@@ -247,7 +247,7 @@ class Editor:
                     return replay
                 meant = {} if replay.wrong_keys else replay.keys
                 draft = edited(draft, edits)
-            except (ReplayError, SyntaxError):
+            except ReplayError, SyntaxError:
                 return None
         return None
 

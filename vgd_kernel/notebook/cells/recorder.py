@@ -15,7 +15,7 @@ from dataclasses import field
 from functools import wraps
 from pathlib import Path, PurePath
 from types import CodeType, FrameType, ModuleType
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.model import Node
@@ -26,7 +26,6 @@ from vgd_kernel.toolkit.builder.symbols import NodeId, Symbol
 if TYPE_CHECKING:
     from vgd_kernel.notebook.base_flow import BaseFlow
 
-MethodT = TypeVar("MethodT", bound=Callable[..., Any])
 
 UNKNOWN = object()
 """Stands for the value of a variable that only the user's code can compute with."""
@@ -276,7 +275,7 @@ def _frames(source: str) -> tuple[FrameType | None, FrameType | None]:
     return statement, caller
 
 
-def recorded(method: MethodT) -> MethodT:
+def recorded[MethodT: Callable[..., Any]](method: MethodT) -> MethodT:
     """Record the calls of a method of a flow or a node."""
     name = {"__rshift__": ">>", "__getitem__": "[]"}.get(method.__name__, method.__name__)
 

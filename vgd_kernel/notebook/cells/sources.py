@@ -162,7 +162,7 @@ def edit_functions(editor: Editor) -> None:
                 {new.body[0]: (Call("replace", args=[list(built)], receiver=built),)}
             )
             editor.accept(replace(editor.draft, texts={**editor.draft.texts, cell: new}))
-        except (FlowError, SyntaxError):
+        except FlowError, SyntaxError:
             pass  # the change cannot be expressed as the cell's functions
     makers = editor.replay.makers
     if all(d.id in makers and makers[d.id].statement.cell != cell for d in editor.todo):

@@ -169,7 +169,7 @@ class CellText:
         """Return a source with the marks of this text; None if more than its layout differs."""
         try:
             other = CellText.of(source)
-        except (SyntaxError, ValueError):
+        except SyntaxError, ValueError:
             return None
         if self.meaning != other.meaning:
             return None
@@ -278,7 +278,7 @@ def other_cell(source: str) -> CellText:
     """Return a cell that builds nothing. One that is not Python counts as a single magic."""
     try:
         return CellText.of(source)
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         text = CellText("")
         text.magics = [source]
         return text

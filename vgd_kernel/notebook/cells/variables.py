@@ -71,7 +71,7 @@ def assignment_of(replay: Replay, name: str, namespace: Mapping[str, Any]) -> St
     targets = getattr(statement.code, "targets", None) or [statement.code.target]  # type: ignore[union-attr]  # an AnnAssign
     try:
         value = ast.literal_eval(statement.code.value or "")
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return None
     used = [known_values(replay, step) for step in replay.steps if step.code]
     values = [namespace.get(name, UNKNOWN), *(each[name] for each in used if name in each)]
@@ -220,7 +220,7 @@ def edit_function(editor: Editor, id: str) -> bool:
         if [getattr(each, "name", "") for each in CellText(source).body] != [name]:
             return False
         built = code_of_definition(name, f"{source}\n", "__main__", editor.namespace)
-    except (FlowError, SyntaxError):
+    except FlowError, SyntaxError:
         return False
     editor.retarget({id: editor.target[id] | {"code": built}})
     function = function_for({**fields, "code": built})

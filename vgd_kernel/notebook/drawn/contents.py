@@ -79,7 +79,7 @@ class Contents:
         try:
             status = file.stat()
             return _parsed(file, (status.st_ino, status.st_ctime_ns, status.st_size))
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return None
 
     def records(self, flow: str) -> list[Record]:

@@ -69,7 +69,7 @@ def read_drafts(notebook: Notebook, contents: Contents, flow: str | None = None)
             data = json.loads(_unwritten.get(file) or file.read_bytes())
             draft = Draft(Record.from_json(data["record"]), data["delivery"])
             is_untouched, is_same_path = data["stamp"] == stamp, data["path"] == str(notebook.file)
-        except (OSError, ValueError, KeyError, TypeError, FlowError):
+        except OSError, ValueError, KeyError, TypeError, FlowError:
             continue  # of another version, or deleted just now
         if flow in (None, draft.record.sheet.flow) and (
             is_untouched or (is_same_path and _was_saved_without(draft, contents))

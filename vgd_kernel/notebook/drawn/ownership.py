@@ -84,7 +84,7 @@ def _read(path: Path, flow: str) -> CanvasFile:
         cause = f"cannot be read: {error.strerror}"
     except json.JSONDecodeError as error:
         cause = f"is not valid JSON: {error.msg} at line {error.lineno}"
-    except (ValueError, KeyError, TypeError, AttributeError):
+    except ValueError, KeyError, TypeError, AttributeError:
         cause = "does not contain canvas changes"
     cure = "Fix it, restore an earlier version, or move it away."
     return CanvasFile(path.name, "", Sheet(flow), f"{path} {cause}. {cure}")

@@ -112,7 +112,7 @@ class Record:
             anchor = Anchor(str(data["cell"]), str(data["source"]), int(data["index"]))
             sheet, imported = Sheet.from_json(data), str(data.get("imported", ""))
             return cls(str(data["key"]), int(data["revision"]), anchor, sheet, imported)
-        except (KeyError, TypeError, ValueError, AttributeError):
+        except KeyError, TypeError, ValueError, AttributeError:
             raise FlowError(
                 "The canvas changes in this notebook are corrupted. Restore an earlier version of "
                 "the notebook."

@@ -153,7 +153,7 @@ def _requirements(package: Distribution) -> set[str]:
 def _imports(source: bytes) -> set[str]:
     try:
         nodes = list(ast.walk(parse_python(source)))
-    except (SyntaxError, ValueError):  # importing it reports that
+    except SyntaxError, ValueError:  # importing it reports that
         return set()
     modules = {each.name for node in nodes if isinstance(node, ast.Import) for each in node.names}
     for node in nodes:

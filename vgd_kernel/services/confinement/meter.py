@@ -100,7 +100,7 @@ def _is_overfull(scratch: str, max_bytes: int) -> bool:
                         return True
                     if entry.is_dir(follow_symlinks=False):
                         folders.append(entry.path)
-        except (FileNotFoundError, NotADirectoryError):
+        except FileNotFoundError, NotADirectoryError:
             continue
         except OSError:  # what cannot be measured may hold anything
             return True

@@ -52,7 +52,7 @@ def encode(value: Any, default: Callable[[Any], Any] | None = None) -> bytes:
         return _encode_surrogates(value, default)
     except (TypeError, OverflowError, _UnsupportedError) as error:
         raise _UnsupportedError(str(error)) from None
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise ValueError("it is nested too deeply or contains itself") from None
     return packed
 

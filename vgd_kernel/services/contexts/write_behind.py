@@ -9,7 +9,7 @@ import logging
 import sqlite3
 import time
 from collections.abc import Callable, Hashable, Iterable, Mapping
-from typing import Generic, TypeVar
+from typing import TypeVar
 
 from vgd_kernel.model.errors import PlatformError
 
@@ -27,7 +27,7 @@ Write = Callable[[Mapping[KeyT, bytes | None]], None]
 """Write a batch, None where a key is to be deleted; called in a thread, one at a time."""
 
 
-class WriteBehind(Generic[KeyT]):
+class WriteBehind[KeyT: Hashable]:
     """Tracks changed keys and writes them in batches. Call it on one event loop."""
 
     def __init__(

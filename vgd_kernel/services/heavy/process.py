@@ -45,7 +45,7 @@ class WorkProcess:
         try:
             write_parts(self._requests, request)
             answer = read_parts(self._answers)
-        except (EOFError, OSError):
+        except EOFError, OSError:
             self.has_ended = True
             code = self._process.wait()
             raise NodeMemoryError(

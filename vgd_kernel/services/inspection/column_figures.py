@@ -71,7 +71,7 @@ def date_histogram(present: pd.Series[Any]) -> Histogram:
 
     try:
         moments = pd.DatetimeIndex(present).tz_localize(None).to_numpy()
-    except (TypeError, ValueError):  # several time zones, or a year that pandas cannot hold
+    except TypeError, ValueError:  # several time zones, or a year that pandas cannot hold
         return Histogram([], [])
     has_times = (moments != moments.astype("datetime64[D]")).any()
     ends = np.array([moments.min(), moments.max()])

@@ -406,7 +406,7 @@ class _Column:
             return test(_scalars(self._values))
         try:
             codes, distinct = pd.factorize(self._values, use_na_sentinel=False)
-        except (TypeError, NotImplementedError):  # lists in an Arrow column
+        except TypeError, NotImplementedError:  # lists in an Arrow column
             return test(_scalars(self._values))
         return test(_scalars(pd.Series(distinct)))[codes]
 
@@ -440,7 +440,7 @@ class _Column:
             present = _parsed(present).dropna()  # bad cells have kept a column of numbers text
         try:
             ordered = present.sort_values(ascending=not descending, kind="stable").index.to_numpy()
-        except (TypeError, ValueError, NotImplementedError):  # values that do not compare
+        except TypeError, ValueError, NotImplementedError:  # values that do not compare
             keys = [
                 (0, value) if isinstance(value, (numbers.Real, Decimal)) else (1, self._text(value))
                 for value in _scalars(present)
@@ -456,7 +456,7 @@ class _Column:
         is_counted_as_text = self._is_object and self._kind != "number"
         try:
             counts = (present.map(self._text) if is_counted_as_text else present).value_counts()
-        except (TypeError, NotImplementedError):  # lists in an Arrow column
+        except TypeError, NotImplementedError:  # lists in an Arrow column
             counts = present.astype(object).map(self._text).value_counts()
         counts = counts[counts > 0]  # a category can be unused
         top = counts.head(top_count)

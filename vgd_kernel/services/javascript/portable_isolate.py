@@ -80,7 +80,7 @@ def _process_bytes() -> int:
     try:
         sizes = psutil.Process().memory_info()
         return int(getattr(sizes, "data", 0) or getattr(sizes, "private", 0) or sizes.rss)
-    except (psutil.Error, OSError):  # in a sandbox, which limits the whole process
+    except psutil.Error, OSError:  # in a sandbox, which limits the whole process
         return 0
 
 

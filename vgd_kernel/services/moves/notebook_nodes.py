@@ -76,7 +76,7 @@ def retarget_files(files: Sequence[Path], move: Move, root: Path) -> None:
     for file in dict.fromkeys(map(_resolved, files)):
         try:
             _retarget_file(file, move, root)
-        except (FlowSyntaxError, UnicodeDecodeError):
+        except FlowSyntaxError, UnicodeDecodeError:
             logger.debug("%s is not a flow", file)
         except OSError as error:
             logger.warning(

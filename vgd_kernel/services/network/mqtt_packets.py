@@ -305,7 +305,7 @@ def read_properties(data: bytes, at: int) -> tuple[dict[str, Any], int]:
                 properties[name] = [*known, value] if isinstance(known, list) else [known, value]
             else:
                 properties[name] = value
-    except (KeyError, IndexError, struct.error):
+    except KeyError, IndexError, struct.error:
         raise PeerError("Malformed MQTT packet: invalid MQTT 5 properties") from None
     return properties, end
 

@@ -78,7 +78,7 @@ class Session:
             if packet.kind == packets.SUBACK:
                 return self._subscribed(packet)
             number, code = packets.read_acknowledge(packet)
-        except (struct.error, IndexError):
+        except struct.error, IndexError:
             raise PeerError("Malformed MQTT packet: missing packet ID") from None
         if packet.kind == packets.PUBREL:
             self._incomplete.discard(number)

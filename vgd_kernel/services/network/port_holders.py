@@ -77,6 +77,6 @@ def _read(path: Path) -> Holder | None:
     try:
         holder = Holder(**json.loads(path.read_bytes()))
         is_alive = runs(psutil.Process(holder.pid))
-    except (OSError, ValueError, TypeError, psutil.Error):
+    except OSError, ValueError, TypeError, psutil.Error:
         return None
     return holder if is_alive else None

@@ -141,7 +141,7 @@ def _is_fresh(request: dict[str, Any], tag: str, modified_s: float) -> bool:
         return (
             int(modified_s) <= parsedate_to_datetime(str(request["if-modified-since"])).timestamp()
         )
-    except (KeyError, ValueError, OverflowError):
+    except KeyError, ValueError, OverflowError:
         return False
 
 

@@ -84,7 +84,7 @@ async def read_frame(reader: asyncio.StreamReader, *, has_body: bool = True) -> 
                 (name.encode("latin-1"), value.encode("latin-1"))
                 for name, value in event["headers"]
             ]
-    except (asyncio.IncompleteReadError, OSError, ValueError, TypeError, RecursionError):
+    except asyncio.IncompleteReadError, OSError, ValueError, TypeError, RecursionError:
         return None
     return event
 

@@ -103,7 +103,7 @@ class Codec:
         """
         try:
             data: bytes = self._packer.pack(value) if _is_tree(value, set(), 0) else b""
-        except (OverflowError, UnicodeEncodeError):
+        except OverflowError, UnicodeEncodeError:
             data = b""
         data = data or self._packer.pack(self._packed(value, {}, 0))
         if len(data) > MAX_BYTES:

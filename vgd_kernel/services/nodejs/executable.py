@@ -116,7 +116,7 @@ def _from_wheel() -> NodeJs | None:
 def _version(program: str, _modified_ns: int) -> tuple[int, ...]:
     try:
         result = run((program, "--version"), timeout_s=30)
-    except (OSError, TimeoutExpired):
+    except OSError, TimeoutExpired:
         return ()
     text = result.stdout.decode(errors="replace")
     return _numbers(text[1:]) if text.startswith("v") else ()

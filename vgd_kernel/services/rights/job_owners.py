@@ -27,7 +27,7 @@ class JobOwners:
         self._settings = settings
         try:
             self._without: set[str] = set(json.loads(self._file.read_text("utf-8")))
-        except (OSError, ValueError, TypeError):
+        except OSError, ValueError, TypeError:
             self._without = set()
 
     def note(self, username: str, permissions: Collection[str]) -> None:

@@ -35,7 +35,7 @@ def decrypt(secret: str, data: Mapping[str, Any]) -> dict[str, Any] | None:
         vector = bytes.fromhex(text[: 2 * _VECTOR_BYTES])
         plain = _apply(secret, vector, base64.b64decode(text[2 * _VECTOR_BYTES :]))
         values = read_json(plain, "the text")
-    except (ValueError, binascii.Error, FlowSyntaxError):
+    except ValueError, binascii.Error, FlowSyntaxError:
         return None
     return values if isinstance(values, dict) else None
 

@@ -108,7 +108,7 @@ class ExternalSecrets:
     def _file(self, path: Path) -> str:
         try:
             real = path.resolve()
-        except (OSError, RuntimeError):  # a symbolic link loop
+        except OSError, RuntimeError:  # a symbolic link loop
             real = Path()
         folders = [Path(each).resolve() for each in listed(self._settings.secret_folders)]
         if not path.is_absolute() or not any(real.is_relative_to(each) for each in folders):

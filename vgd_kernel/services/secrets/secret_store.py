@@ -481,7 +481,7 @@ def flow_in(content: bytes, file: Path) -> list[Entry]:
         return []
     try:
         entries = parse_entries(content.decode())
-    except (FlowSyntaxError, ValueError):
+    except FlowSyntaxError, ValueError:
         return []
     is_flow = file.name.lower().endswith((".flow.json", "flows.json")) or any(
         "wires" in entry or "credentials" in entry for entry in entries

@@ -261,7 +261,7 @@ def _content(status: int, body: bytes) -> dict[str, Any]:
     """Return the JSON of an answer, or raise what its status means."""
     try:
         content = json.loads(body)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         content = None
     if status == httpx.codes.OK and isinstance(content, dict):
         return content

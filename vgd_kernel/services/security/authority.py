@@ -281,7 +281,7 @@ class Authority:
             )
             old.verify_directly_issued_by(self.certificate)
             is_owner = csr.is_signature_valid and csr.public_key() == old.public_key()
-        except (InvalidSignature, ValueError, TypeError):
+        except InvalidSignature, ValueError, TypeError:
             is_owner = False
         peer = peer_of_certificate(old) if is_owner else None
         if peer is None or peer.role != "worker":
@@ -324,7 +324,7 @@ class Authority:
             ledger = current._read().with_certificates_of(self._read())
             try:
                 self._write_revocations(ledger, self.revoked, current.revoked)
-            except (FileNotFoundError, ValueError):  # a damaged list may be why it is restored
+            except FileNotFoundError, ValueError:  # a damaged list may be why it is restored
                 self._write_revocations(ledger, self.revoked)
 
     def _write_revocations(self, ledger: Ledger, *previous: bytes) -> None:

@@ -288,7 +288,7 @@ class Identity:
         """
         try:
             certificate.verify_directly_issued_by(self.authority)
-        except (InvalidSignature, ValueError, TypeError):
+        except InvalidSignature, ValueError, TypeError:
             raise PeerError(
                 f"the certificate was issued by {certificate.issuer.rfc4514_string()}, not by "
                 f"{self.authority.subject.rfc4514_string()}"

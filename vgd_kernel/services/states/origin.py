@@ -57,7 +57,7 @@ def read_origin(state: Path) -> Origin:
     try:
         fields = json.loads((state / FILE).read_text(encoding="utf-8"))
         return Origin(**{**fields, "names": tuple(fields["names"])})
-    except (OSError, ValueError, TypeError, KeyError):
+    except OSError, ValueError, TypeError, KeyError:
         return Origin()
 
 

@@ -97,7 +97,7 @@ def _to_array(series: Any) -> tuple[str, Any]:
             return _TEXTS_WITH_NAN if float in holes else "object", texts
         name = _ARROW if isinstance(kind, pandas.ArrowDtype) else str(kind)
         return name, pyarrow.array(series)
-    except (pyarrow.ArrowException, TypeError, ValueError):
+    except pyarrow.ArrowException, TypeError, ValueError:
         return "", None
 
 

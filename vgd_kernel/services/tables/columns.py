@@ -40,7 +40,7 @@ def column_together(column: list[Any]) -> Any:
         return pandas.Series(values).dt.tz_localize("UTC").dt.tz_convert(zone)
     try:
         return pandas.Series(values, dtype=kind)
-    except (TypeError, ImportError, NotImplementedError):  # an Arrow type that cannot be rebuilt
+    except TypeError, ImportError, NotImplementedError:  # an Arrow type that cannot be rebuilt
         return pandas.Series(values)
 
 

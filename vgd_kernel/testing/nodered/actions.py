@@ -42,7 +42,7 @@ async def http(step: Mapping[str, Any], port: str) -> dict[str, Any]:
         content = answer.read()
     except TimeoutError:
         return {"error": "timeout"}
-    except (HTTPException, OSError):
+    except HTTPException, OSError:
         return {"error": "failed"}
     headers: dict[str, Any] = {}
     for name in step.get("keep_headers", ["content-type"]):
@@ -178,7 +178,7 @@ async def ws(step: Mapping[str, Any], port: str) -> dict[str, Any]:
     async with aiohttp.ClientSession() as client:
         try:
             opened = await client.ws_connect(f"ws://{HOST}:{port}{step['path']}")
-        except (aiohttp.ClientError, OSError):
+        except aiohttp.ClientError, OSError:
             return {"error": "failed"}
         reading = asyncio.ensure_future(_collect_messages(opened, received))
         for chunk in step.get("send", []):

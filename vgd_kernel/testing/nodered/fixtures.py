@@ -86,7 +86,7 @@ class Fixtures:
             async with asyncio.TaskGroup() as both:
                 both.create_task(_pipe(reader, onward[1]))
                 both.create_task(_pipe(onward[0], writer))
-        except (OSError, asyncio.IncompleteReadError, ExceptionGroup):
+        except OSError, asyncio.IncompleteReadError, ExceptionGroup:
             writer.close()
 
 

@@ -177,7 +177,7 @@ def python_value(text: Any, type: Any, types: Sequence[str] = ANY_TYPE) -> Any:
         for value in (*readable, _python_value(text, type)):
             if typed_input(value, types) == (text, type):
                 return value
-    except (ExpressionError, NodeArgumentError, KeyError, TypeError, ValueError):
+    except ExpressionError, NodeArgumentError, KeyError, TypeError, ValueError:
         pass
     return expr.typed(text, type)
 

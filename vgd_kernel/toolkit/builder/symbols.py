@@ -7,13 +7,11 @@ import math
 import numbers
 import unicodedata
 from collections.abc import Iterable, Sequence
-from typing import Any, Generic, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 from vgd_kernel.model.document.canonical import canonical_value
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.toolkit.units.times import exact_duration
-
-ResultT = TypeVar("ResultT")
 
 ATOM = 9
 _BINDING = {
@@ -49,7 +47,7 @@ class Symbol:
         return f"{_operand(self, ATOM)}.{method}({', '.join([*map(literal, arguments), *named])})"
 
 
-class Expression(Symbol, Generic[ResultT]):
+class Expression[ResultT](Symbol):
     """A value that is computed when the flow runs. Operators build larger expressions."""
 
     __array_ufunc__ = None  # a NumPy number on the left defers to the methods here

@@ -49,7 +49,7 @@ def _on_one_line(code: str) -> str | None:
     line = re.sub(r"\n *", " ", line)
     try:
         is_same = ast.dump(_argument(line)) == ast.dump(_argument(code))
-    except (SyntaxError, ValueError, RecursionError):
+    except SyntaxError, ValueError, RecursionError:
         return None
     return line if is_same else None
 

@@ -181,7 +181,7 @@ def _environment(source: str) -> list[dict[str, Any]] | None:
         try:
             value = ast.literal_eval(given)
             text = value if isinstance(value, str) else json.dumps(value)
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             return None
         pairs.append({"name": name, "type": "str" if text is value else "json", "value": text})
     return pairs

@@ -127,7 +127,7 @@ class _Box:
             return self.x + (share - 0.5) * self.width, self.y + side * self.height / 2
         return self.x + side * self.width / 2, self.y + (share - 0.5) * self.height
 
-    def transposed(self) -> "_Box":
+    def transposed(self) -> _Box:
         return replace(self, x=self.y, y=self.x, width=self.height, height=self.width)
 
 

@@ -19,7 +19,7 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import lru_cache
 from itertools import combinations
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.toolkit.distribution.shared_state import Entry, texts_in, uses_global
@@ -33,8 +33,6 @@ from vgd_kernel.toolkit.js.subset import (
     UnknownSyntaxError,
     UnprovenError,
 )
-
-_T = TypeVar("_T")
 
 
 class Difference(NamedTuple):
@@ -207,11 +205,11 @@ class Analysis:
         return result
 
 
-def _updated(
-    earlier: Mapping[str, tuple[list[Entry], _T]],
+def _updated[T](
+    earlier: Mapping[str, tuple[list[Entry], T]],
     groups: Mapping[str, list[Entry]],
-    examine: Callable[[list[Entry]], _T],
-) -> dict[str, tuple[list[Entry], _T]]:
+    examine: Callable[[list[Entry]], T],
+) -> dict[str, tuple[list[Entry], T]]:
     """Return each group with its result, which is the earlier one if its entries are equal."""
     return {
         id: (group, old[1] if (old := earlier.get(id)) and old[0] == group else examine(group))

@@ -15,7 +15,7 @@ from decimal import Decimal
 from functools import cache, lru_cache, partial
 from pathlib import PurePath
 from threading import get_native_id
-from typing import Any, Generic, TypeVar
+from typing import Any
 from uuid import UUID
 
 import msgspec
@@ -554,7 +554,7 @@ def is_acyclic(value: Any) -> bool:
         _encode(value)
     except RecursionError:
         return _is_tree(value)
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         return False
     return True
 
@@ -579,15 +579,13 @@ def _is_tree(value: Any) -> bool:
     return True
 
 
-Held = TypeVar("Held")
-
 _ORPHANS: dict[int, list[object]] = {}
 """Objects waiting to be freed, by native thread ID. A new thread would reuse ``ident``."""
 
 ctypes.pythonapi.Py_IncRef(ctypes.py_object(_ORPHANS))  # or the main thread would free it at exit
 
 
-class ThreadOwned(Generic[Held]):
+class ThreadOwned[Held]:
     """Holds an object that only the thread that created it may free.
 
     The garbage collector can run in any thread. If another thread collects this wrapper, the object

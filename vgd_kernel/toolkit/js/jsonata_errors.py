@@ -246,7 +246,7 @@ def locate_error(message: str, text: str, evaluate: Try) -> JsonataError:
                 if str(error).startswith(code):
                     word = _word_before(text, text.find(part))
                     return JsonataError(str(error), f"${word}()" if word else _without_parts(part))
-            except (TypeError, ExpressionError):
+            except TypeError, ExpressionError:
                 continue  # not valid on its own
         text = _without_parts(text)
     return JsonataError(message, text)

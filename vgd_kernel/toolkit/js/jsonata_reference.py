@@ -116,7 +116,7 @@ class ReferenceExpression:
         inputs = [data, bindings or {}]
         try:
             request = _encode([self._definition, *inputs], default=None)
-        except (TypeError, ValueError, RecursionError):
+        except TypeError, ValueError, RecursionError:
             request = _encode([self._definition, *(inputs := hide(inputs))])
         return self._enter(request, inputs, original)
 

@@ -245,7 +245,7 @@ class Formula:
         def calculate(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
             try:
                 result = term(msg)
-            except (_UnusualError, ArithmeticError, ValueError):
+            except _UnusualError, ArithmeticError, ValueError:
                 pass
             else:
                 is_number = type(result) is float and (result or math.copysign(1, result) > 0)

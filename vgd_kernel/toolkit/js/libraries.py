@@ -42,7 +42,7 @@ class Moment:
         zone = None if offset is None else datetime.timezone(datetime.timedelta(minutes=offset))
         try:
             return (_EPOCH + datetime.timedelta(milliseconds=self.state["ms"])).astimezone(zone)
-        except (OverflowError, ValueError):
+        except OverflowError, ValueError:
             return UNDEFINED
 
 

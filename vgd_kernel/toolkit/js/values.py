@@ -386,7 +386,7 @@ def quick_json(value: Any) -> str | None:
     """
     try:
         text = _encode(value)
-    except (TypeError, ValueError, OverflowError, RecursionError, msgspec.MsgspecError):
+    except TypeError, ValueError, OverflowError, RecursionError, msgspec.MsgspecError:
         return None
     level = [value]
     for _ in range(MAX_LEVELS):

@@ -39,7 +39,7 @@ def python_paths(source: str) -> PythonPaths:
     """Return what a source mentions; nothing if it does not parse."""
     try:
         nodes = list(ast.walk(parse_python(source)))
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return PythonPaths()
     guarded = {inner for node in nodes if isinstance(node, ast.Try) for inner in ast.walk(node)}
     paths: dict[str, Access] = {}
@@ -147,7 +147,7 @@ def certain_imports(source: str) -> tuple[str, ...]:
     """
     try:
         body = parse_python(source).body
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return ()
     return tuple(name.partition(".")[0] for name in _leading_imports(body))
 

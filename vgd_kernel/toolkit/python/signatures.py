@@ -4,9 +4,9 @@ Annotations may use names that only type checkers import.
 """
 
 import inspect
-import sys
 import types
 import typing
+from annotationlib import Format
 from collections.abc import (
     AsyncGenerator,
     AsyncIterable,
@@ -20,16 +20,10 @@ from collections.abc import (
 )
 from typing import Any
 
-_OPTIONS: dict[str, Any] = {}
-if sys.version_info >= (3, 14):  # such names need no quotes there, and fail when they are read
-    from annotationlib import Format
-
-    _OPTIONS["annotation_format"] = Format.FORWARDREF
-
 
 def read_signature(function: Callable[..., Any]) -> inspect.Signature:
     """Return the signature, with undefined names in annotations as forward references."""
-    return inspect.signature(function, **_OPTIONS)
+    return inspect.signature(function, annotation_format=Format.FORWARDREF)
 
 
 def annotations_of(function: Callable[..., Any]) -> dict[str, Any]:

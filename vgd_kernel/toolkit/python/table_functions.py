@@ -50,7 +50,7 @@ def first_parameter(source: str) -> str | None:
     """
     try:
         handle = handle_of(parse_python(source))
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return None
     if handle is None or handle.args.posonlyargs:
         return None
@@ -70,7 +70,7 @@ def takes_table(source: str) -> bool:
         return False
     try:
         tree = parse_python(source)
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return False
     handle = handle_of(tree)
     parameters = [*handle.args.posonlyargs, *handle.args.args] if handle else []

@@ -159,7 +159,7 @@ def recorder_of(ctx: Context) -> DatasetRecorder | None:
     """Return what records a node's datasets; None outside of a job's run."""
     try:
         return ctx.service(DatasetRecorders).recorder(ctx)  # type: ignore[type-abstract]  # by protocol
-    except (PlatformError, KeyError):
+    except PlatformError, KeyError:
         return None
 
 

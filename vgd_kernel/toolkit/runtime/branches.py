@@ -209,7 +209,7 @@ def _are_equal(one: object, other: object) -> bool:
         if equals := getattr(one, "equals", None):  # a table
             return bool(equals(other))
         return one is other or bool(one == other)
-    except (TypeError, ValueError):  # arrays have no truth value, and no message may be lost
+    except TypeError, ValueError:  # arrays have no truth value, and no message may be lost
         return False
 
 

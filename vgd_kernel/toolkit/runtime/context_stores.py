@@ -149,6 +149,6 @@ class AllCommitted:
     def __init__(self, commits: Iterable[Awaitable[None] | None]) -> None:
         self._commits = [commit for commit in commits if commit is not None]
 
-    def __await__(self) -> Generator[Any, None, None]:
+    def __await__(self) -> Generator[Any]:
         for commit in self._commits:
             yield from commit.__await__()

@@ -145,7 +145,7 @@ def folder_of(service: Callable[[Any], Any]) -> FlowFolder:
     """Return the folder of a run, given ``ctx.service``."""
     try:
         folder: FlowFolder = service(FlowFolder)
-    except (PlatformError, KeyError):
+    except PlatformError, KeyError:
         return NO_FOLDER
     return folder
 

@@ -22,6 +22,6 @@ async def note_read(ctx: Context, name: str, list_files: ListFiles) -> None:
     """Note that a node is about to read local files, if its run keeps track of them."""
     try:
         files = ctx.service(ReadFiles)  # type: ignore[type-abstract]  # by protocol
-    except (PlatformError, KeyError):
+    except PlatformError, KeyError:
         return
     await files.add(ctx.id, name, list_files)

@@ -75,10 +75,10 @@ def keeps_results(ctx: Context) -> bool:
 def _results_of(ctx: Context) -> Results | None:
     try:
         return ctx.service(Results)  # type: ignore[type-abstract]  # by protocol
-    except (PlatformError, KeyError):
+    except PlatformError, KeyError:
         return None
 
 
-def always_compute(work: Callable[[], ResultT], **depends: Any) -> ResultT:
+def always_compute[ResultT](work: Callable[[], ResultT], **depends: Any) -> ResultT:
     """Do the work; the `Reuse` of a run that keeps no results."""
     return work()

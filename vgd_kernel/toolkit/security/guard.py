@@ -91,7 +91,7 @@ def guard_of(service: Callable[[Any], Any]) -> Guard:
     """Return the guard of a node, given ``ctx.service``."""
     try:
         guard: Guard = service(Guard)
-    except (PlatformError, KeyError):
+    except PlatformError, KeyError:
         return NO_GUARD
     return guard
 

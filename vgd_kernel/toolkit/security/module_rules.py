@@ -48,7 +48,7 @@ def module_rules(service: Callable[[type[ModuleRules]], ModuleRules]) -> ModuleR
     """Return the rules of a run; ``service`` is ``ctx.service``."""
     try:
         return service(ModuleRules)
-    except (PlatformError, KeyError):
+    except PlatformError, KeyError:
         return ModuleRules()
 
 

@@ -17,11 +17,8 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta, tzinfo
 from functools import lru_cache, partial
-from typing import TypeVar
 
 from vgd_kernel.model.errors import ExpressionError
-
-Value = TypeVar("Value")
 
 ALIASES = {
     "@yearly": "0 0 1 1 *", "@annually": "0 0 1 1 *", "@monthly": "0 0 1 * *",
@@ -321,7 +318,7 @@ def read_cron(text: str, *, node_red: bool = False) -> Cron:
     return cron
 
 
-def _read(
+def _read[Value](
     text: str, field: CronField, content: str, read: Callable[[CronField, str], Value]
 ) -> Value:
     try:

@@ -83,11 +83,11 @@ def parse_json(text: str) -> Any:
     try:
         if not _NEGATIVE_ZERO.search(text):
             return _decode(text)
-    except (msgspec.MsgspecError, UnicodeEncodeError, RecursionError):
+    except msgspec.MsgspecError, UnicodeEncodeError, RecursionError:
         pass  # invalid JSON, or a value that msgspec does not support
     try:
         return json.loads(text, parse_int=_integer, parse_constant=_refuse)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         advice = "expected valid JSON. Fix the value."
         raise ThrownError(json_error(text), kind="SyntaxError", advice=advice) from None
 

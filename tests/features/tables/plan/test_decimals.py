@@ -67,7 +67,7 @@ def test_rounded_decimals_and_floats_are_exact_in_memory_and_in_a_query(formula,
     assert result.equals(step.apply(with_objects)[0]["x"])
     try:
         collected = lowering.collect(query_of(table, [(step, [])]), run)
-    except (lowering.NotLowered, pl.exceptions.PolarsError):
+    except lowering.NotLowered, pl.exceptions.PolarsError:
         assert last not in (0.25, None) or "even" in formula
     else:
         assert collected.frame["x"].equals(result)
@@ -101,7 +101,7 @@ def test_decimals_are_exact_whatever_their_size(types, always_fits):
     for step in STEPS:
         try:
             result = lowering.collect(query_of(table, [(step, [])]), run)
-        except (lowering.NotLowered, pl.exceptions.PolarsError):  # pandas takes over
+        except lowering.NotLowered, pl.exceptions.PolarsError:  # pandas takes over
             assert not always_fits, step
         else:
             assert_as_reference(result, table, [(step, [])])

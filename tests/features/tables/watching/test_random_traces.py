@@ -144,7 +144,7 @@ def random_script(rng, folder):
     while len(lines) < 7:
         try:
             code, result = random_operation(rng, t, u)
-        except (ValueError, TypeError, LookupError):
+        except ValueError, TypeError, LookupError:
             continue  # pandas refuses it for this table
         if 0 < len(result) < 60:
             t = result[["k", "g", "v", "rows"]]

@@ -388,7 +388,7 @@ def _parts(blocks: list[dict[str, Any]], structured: Any) -> list[Any]:
 def _parsed(part: Any) -> Any:
     try:
         return json.loads(part)
-    except (TypeError, ValueError, RecursionError):
+    except TypeError, ValueError, RecursionError:
         return part
 
 

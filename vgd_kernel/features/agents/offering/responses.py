@@ -111,7 +111,7 @@ def arguments_from(text: str, schema: Mapping[str, Any]) -> dict[str, Any]:
     properties = schema.get("properties", {})
     try:
         parsed = json.loads(text, parse_constant=str)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         parsed = text
     names = list(schema.get("required") or properties)
     if isinstance(parsed, dict) and (len(names) != 1 or names[0] in parsed):
@@ -127,7 +127,7 @@ def value_from(text: str, schema: Any) -> Any:
         return text
     try:
         return json.loads(text, parse_constant=str)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return text
 
 

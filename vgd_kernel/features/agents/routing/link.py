@@ -102,7 +102,7 @@ class Credentials:
         try:
             issued = json.loads(body)
             token, life_s = issued["access_token"], float(issued.get("expires_in") or "inf")
-        except (ValueError, TypeError, KeyError, RecursionError):
+        except ValueError, TypeError, KeyError, RecursionError:
             if status_failure(answer.status, answer.headers).outcome != "refused":
                 text = f"The token endpoint returned HTTP {answer.status} instead of a token."
                 raise CallFailedError(text, "ESTATUS", "unsent") from None

@@ -233,5 +233,5 @@ def _list_cost(settings: ModelSettings, tokens: Mapping[str, Any]) -> _ListCost 
         return _ListCost(
             float(price.input_price), float(price.output_price), float(price.total_price)
         )
-    except (ImportError, LookupError, ValueError):
+    except ImportError, LookupError, ValueError:
         return None

@@ -169,7 +169,7 @@ def tool_calls_of(
         arguments = call["args"] or ("" if is_truncated else {})
         try:
             parsed = json.loads(arguments, strict=False) if type(arguments) is str else arguments
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             parsed = None
         if not isinstance(parsed, dict):
             malformed[id], parsed = str(arguments), {}

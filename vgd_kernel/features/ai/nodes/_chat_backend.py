@@ -252,7 +252,7 @@ def _check_image(url: str) -> None:
         )
     try:
         data = base64.b64decode(url[head.end() :], validate=True) if head else b""
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         data = b""
     if not data.startswith(_SIGNATURES):
         raise FlowError("The image cannot be read. Use a PNG, JPEG, GIF or WebP file.")

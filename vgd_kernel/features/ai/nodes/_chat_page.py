@@ -180,7 +180,7 @@ async def _page(headers: Mapping[bytes, bytes]) -> Answer:
 def _question(body: bytes) -> tuple[str, dict[str, Any]]:
     try:
         request = json.loads(body)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         request = None
     match request:
         case {"name": str(name), "args": dict(args)} if name in (

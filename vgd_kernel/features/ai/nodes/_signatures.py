@@ -267,7 +267,7 @@ def _literal(default: ast.expr) -> ast.expr:
         return ast.Constant(None)
     try:
         ast.literal_eval(default)
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return ast.Constant(None)
     return default
 

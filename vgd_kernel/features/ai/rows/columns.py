@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.ai.rows.model import Answer, RowSettings
 from vgd_kernel.model.errors import FlowError
@@ -11,7 +11,7 @@ from vgd_kernel.model.errors import FlowError
 if TYPE_CHECKING:
     import pandas as pd
 
-Table: TypeAlias = "pd.DataFrame | list[Mapping[str, Any]]"
+type Table = pd.DataFrame | list[Mapping[str, Any]]
 
 MAX_LISTED_COLUMNS = 20
 
@@ -142,5 +142,5 @@ def _typed(values: list[Any], schema: Mapping[str, Any]) -> pd.Series[Any]:
     cells = pd.Series(values, dtype=object)
     try:
         return cells.astype(dtype)
-    except (OverflowError, TypeError, ValueError):  # such as an integer of more than 64 bits
+    except OverflowError, TypeError, ValueError:  # such as an integer of more than 64 bits
         return cells

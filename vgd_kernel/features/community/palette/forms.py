@@ -141,7 +141,7 @@ def _below(folder: Path, path: str) -> Path | None:
     try:
         file = (folder / path).resolve()
         fits = file.is_file() and file.stat().st_size <= MAX_FILE_BYTES
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     return file if fits and file.is_relative_to(folder.resolve()) else None
 

@@ -171,7 +171,7 @@ def run(arguments: argparse.Namespace) -> int:
 def _date(time_s: float) -> str:
     try:
         return f"{datetime.fromtimestamp(time_s, UTC):%Y-%m-%d %H:%M} UTC"
-    except (OverflowError, ValueError):
+    except OverflowError, ValueError:
         return "never"
 
 

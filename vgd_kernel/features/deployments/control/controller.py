@@ -585,7 +585,7 @@ async def _refuses(card: WorkerCard) -> bool:
             _, writer = await asyncio.open_connection(card.host, card.port)
     except ConnectionRefusedError:
         return True
-    except (OSError, TimeoutError):
+    except OSError, TimeoutError:
         return False
     writer.close()
     return False

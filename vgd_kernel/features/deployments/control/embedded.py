@@ -369,7 +369,7 @@ class EmbeddedCluster:
             markers = {"--embedded", name, str(self._scratch)}
             if markers <= set(process.cmdline()) and runs(process):
                 return process
-        except (psutil.NoSuchProcess, psutil.AccessDenied, TypeError, ValueError):
+        except psutil.NoSuchProcess, psutil.AccessDenied, TypeError, ValueError:
             pass
         return None
 

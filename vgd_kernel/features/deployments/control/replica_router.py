@@ -117,7 +117,7 @@ class ReplicaRouter:
                 return copy, await request
             try:
                 return copy, await asyncio.wait_for(request, DEVICE_ANSWER_S)
-            except (VgdError, TimeoutError):  # use its last counters
+            except VgdError, TimeoutError:  # use its last counters
                 return copy, {}
 
         frames = await asyncio.gather(*map(status, links))

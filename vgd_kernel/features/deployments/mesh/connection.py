@@ -43,7 +43,7 @@ class MeshStream(FramedStream):
         data = await read_framed(self.reader, MAX_BYTES)
         try:
             return None if data is None else _decode(data)
-        except (msgspec.DecodeError, RecursionError):
+        except msgspec.DecodeError, RecursionError:
             return None
 
     def write(self, frame: Frame) -> None:

@@ -56,7 +56,7 @@ class Listener:
                 readable.clear()
                 try:
                     accepted, _ = self._socket.accept()
-                except (BlockingIOError, ConnectionAbortedError):
+                except BlockingIOError, ConnectionAbortedError:
                     continue
                 except OSError as error:
                     logger.warning("Port %d is not accepting connections: %s", self.port, error)

@@ -30,7 +30,7 @@ class EditorHandler(VGDHandler):
         """Run a query with the request body as its arguments."""
         try:
             arguments = json.loads(self.request.body or b"{}")
-        except (json.JSONDecodeError, UnicodeDecodeError, RecursionError):
+        except json.JSONDecodeError, UnicodeDecodeError, RecursionError:
             arguments = None
         if not isinstance(arguments, dict):
             raise BodyError("The request body must be a JSON object.", [])

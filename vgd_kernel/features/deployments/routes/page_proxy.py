@@ -188,7 +188,7 @@ class PageProxy(websocket.WebSocketHandler):
         try:
             person = json.loads(self.request.headers.get(HEADER, "null"))
             return person is None or "deployments:run" in person["permissions"]
-        except (ValueError, KeyError, TypeError):
+        except ValueError, KeyError, TypeError:
             return False
 
     def finish(self, chunk: Any = None) -> asyncio.Future[None]:

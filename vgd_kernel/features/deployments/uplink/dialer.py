@@ -198,6 +198,6 @@ async def _ask_proxy(streams: Streams, url: SplitResult, target: str) -> str:
     writer.write("\r\n".join([*lines, "", ""]).encode())
     try:
         head = await reader.readuntil(b"\r\n\r\n")
-    except (EOFError, asyncio.LimitOverrunError):
+    except EOFError, asyncio.LimitOverrunError:
         return ""
     return head.decode("latin-1").splitlines()[0].partition(" ")[2][:80]

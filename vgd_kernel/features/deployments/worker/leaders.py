@@ -94,7 +94,7 @@ async def _answers(scheduler: str) -> bool:
             _, writer = await asyncio.open_connection(
                 host_of(scheduler), int(scheduler.rpartition(":")[2])
             )
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
     writer.close()
     with contextlib.suppress(OSError):

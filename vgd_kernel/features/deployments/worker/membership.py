@@ -107,7 +107,7 @@ class Membership:
         try:
             async with asyncio.timeout(5):
                 reader, writer = await asyncio.open_connection(host.strip("[]"), int(port))
-        except (OSError, TimeoutError):
+        except OSError, TimeoutError:
             return False
         try:
             return self._identity is not None or await self._accounts_match(reader, writer)

@@ -207,6 +207,6 @@ def _unseal(data: bytes, key: bytes) -> Order:
     body = data.removeprefix(_HEAD)
     try:
         text = AESGCM(key).decrypt(body[:_NONCE_BYTES], body[_NONCE_BYTES:], _HEAD)
-    except (InvalidTag, ValueError):
+    except InvalidTag, ValueError:
         raise ValueError("it is corrupt, or was encrypted with a different worker.key") from None
     return Order(**{name: value for name, value in json.loads(text).items() if name in _FIELDS})

@@ -331,7 +331,7 @@ class ServerDetour:
             return
         try:
             far = MeshStream(*await self._connect())
-        except (OSError, ValueError):
+        except OSError, ValueError:
             self._due_s = time.monotonic() + 1.0
             return
         self.via, began_s = self._uplink.server, time.monotonic()

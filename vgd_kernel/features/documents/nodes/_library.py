@@ -132,7 +132,7 @@ def _counted(count: int, noun: str) -> str:
     return f"1 {noun}" if count == 1 else f"{count:,} {noun}s"
 
 
-def workplace(ctx: Context, make: Callable[[], ResultT]) -> Workplace[ResultT]:
+def workplace[ResultT](ctx: Context, make: Callable[[], ResultT]) -> Workplace[ResultT]:
     """Return a dedicated thread for the node, which holds the object that `make` returns."""
     service: FindService = ctx.service
     places: Workplaces = service(Workplaces)

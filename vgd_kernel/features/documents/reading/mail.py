@@ -80,7 +80,7 @@ def _charset(part: Any, content: bytes) -> str:
     name = {"iso-8859-1": "cp1252", "gb2312": "gb18030"}.get(name, name)
     try:
         content.decode(name)
-    except (LookupError, ValueError):
+    except LookupError, ValueError:
         return ""
     return name
 

@@ -145,7 +145,7 @@ def picture_text(data: bytes, name: str, reading: ReadContext) -> str:
             if not (remedy := unavailable_reason(reading)):
                 return _text(image, f"picture {name}", reading)
             reading.gaps.append(f"its images were not read. {remedy}")
-    except (OSError, SyntaxError, ValueError, Image.DecompressionBombError):
+    except OSError, SyntaxError, ValueError, Image.DecompressionBombError:
         reading.gaps.append(f"picture {name} is a drawing, damaged or too large, and was not read")
     return ""
 

@@ -247,7 +247,7 @@ def _legacy_gaps(data: bytes) -> list[str]:
     """
     try:
         file = olefile.OleFileIO(io.BytesIO(data))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         raise ValueError("it is password-protected or in Office 97 format and damaged") from None
     with file:
         if file.exists("EncryptedPackage"):

@@ -239,7 +239,7 @@ def _format(name: str, data: bytes, media_type: str) -> str:
 def _exists(path: Path) -> bool:
     try:
         path.lstat()
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return False
     except OSError as error:
         raise FlowError(f"Could not read {str(path)[:300]}: {error.strerror}.") from None

@@ -69,7 +69,7 @@ def vector_of(value: Any) -> NDArray[np.float32]:
             is_vector = vector.ndim == 1 and 0 < len(vector) <= MAX_DIMENSIONS
             if is_vector and 0 < vector @ vector < np.inf:
                 return vector
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         pass
     raise FlowError(
         f"Invalid vector {str(value)[:60]!r}; expected a list of 1 to {MAX_DIMENSIONS:,} finite "

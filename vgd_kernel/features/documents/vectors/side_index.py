@@ -86,7 +86,7 @@ class SideIndex:
             if zlib.crc32(data) != checksum:
                 return None
             index = faiss.deserialize_index(np.frombuffer(data, np.uint8, offset=8))
-        except (OSError, RuntimeError):  # RuntimeError: another version of faiss wrote it
+        except OSError, RuntimeError:  # RuntimeError: another version of faiss wrote it
             return None
         lists = index.invlists
         sizes = {number: lists.list_size(number) for number in range(index.nlist)}

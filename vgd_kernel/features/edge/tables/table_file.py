@@ -321,7 +321,7 @@ def _stored(column: str, kind: ColumnType, value: Any) -> Any:
     try:
         stored = _convert(kind, value)
         size_bytes = len(stored.encode()) if isinstance(stored, str) else 0
-    except (ValueError, TypeError, OverflowError, RecursionError):
+    except ValueError, TypeError, OverflowError, RecursionError:
         seen = f"a {type(value).__name__}" if kind == "json" else f"{value!r:.80}"
         raise FlowError(f"Column {column} must be {_EXPECTED[kind]}, but got {seen}.") from None
     if size_bytes > MAX_VALUE_BYTES:

@@ -95,6 +95,6 @@ def home_of(name: str, settings: SpaceSettings, folder: Path) -> SpaceHome:
 def find_account(name: str) -> Account | None:
     try:
         entry = posix.getpwnam(name)
-    except (KeyError, AttributeError):  # Windows has no such accounts
+    except KeyError, AttributeError:  # Windows has no such accounts
         return None
     return Account(name, entry.pw_uid, entry.pw_gid, Path(entry.pw_dir))

@@ -70,7 +70,7 @@ def read_note(folder: Path) -> HubNote | None:
         fields = json.loads((folder / FILE).read_bytes())
         files = fields["files"] and str(folder / fields["files"])
         return HubNote(folder, folder / fields["spaces"], files, str(fields["account"]))
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return None
     except (OSError, ValueError, TypeError, KeyError) as error:
         raise PlatformError(

@@ -94,7 +94,7 @@ class HubUsage:
     def _read(self) -> tuple[float, list[dict[str, Any]]]:
         try:
             asked_s, present = json.loads(self._present.read_bytes())
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return 0.0, []
         return asked_s, present
 

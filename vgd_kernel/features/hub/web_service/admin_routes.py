@@ -86,7 +86,7 @@ class _Limit(_AdminHandler):
         await self.admit("workers:change")
         try:
             fields = dict(json.loads(self.request.body).items())
-        except (ValueError, AttributeError, RecursionError):
+        except ValueError, AttributeError, RecursionError:
             raise LimitError('Send a JSON object such as {"memory": "2GB"}.') from None
         before, after = await asyncio.to_thread(self.periodic_tasks.usage.limits.set, name, fields)
         await self._apply(name, before, after)

@@ -181,7 +181,7 @@ class ProxyHandler(HubHandler):
     def _fields(self) -> dict[str, Any]:
         try:
             fields = json.loads(self.request.body)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return {}  # the space refuses it, too
         return fields if isinstance(fields, dict) else {}
 

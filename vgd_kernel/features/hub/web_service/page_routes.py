@@ -142,7 +142,7 @@ class _PageHandler(HubHandler):
                 raise_for_status=True,
             ) as response:
                 address = (await response.json())["address"]
-        except (aiohttp.ClientError, TimeoutError):  # the reason could reveal the flow
+        except aiohttp.ClientError, TimeoutError:  # the reason could reveal the flow
             raise PeerError("The page is not running at the moment.") from None
         return place, URL(f"{place.url}{API}{address}", encoded=True)
 

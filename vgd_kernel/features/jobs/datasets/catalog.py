@@ -82,5 +82,5 @@ class Catalog:
             if path.suffix == ".ipynb":
                 return reads_due_time(path)
             return has_dated_file_names(path) or DUE_TIME_VARIABLE in path.read_text("utf-8")
-        except (OSError, ValueError, TargetError):
+        except OSError, ValueError, TargetError:
             return False

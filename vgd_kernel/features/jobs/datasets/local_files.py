@@ -41,7 +41,7 @@ class LocalFiles:
         for path, file in files.items():
             try:  # a map may have 100,000 of these, so an unchanged one costs only this call
                 status = os.stat(path)  # noqa: PTH116 - twice as fast
-            except (OSError, ValueError):
+            except OSError, ValueError:
                 continue
             is_same = (status.st_size, status.st_mtime_ns) == (file.size, file.mtime_ns)
             if not is_same and not self.has_version(FileStamp(path, file.size, file.mtime_ns)):
@@ -71,7 +71,7 @@ def with_gone_files(access: DatasetAccess) -> DatasetAccess:
 def _stamp(path: str) -> FileStamp | None:
     try:
         status = Path(path).stat()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     is_file = stat.S_ISREG(status.st_mode)
     return FileStamp(path, status.st_size, status.st_mtime_ns) if is_file else None

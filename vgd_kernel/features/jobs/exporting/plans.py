@@ -70,7 +70,7 @@ def read_plan(fields: Mapping[str, Any]) -> JobPlan:
     ):
         try:
             ZoneInfo(plan.trigger.timezone)
-        except (ZoneInfoNotFoundError, ValueError, OSError):
+        except ZoneInfoNotFoundError, ValueError, OSError:
             raise ExportError(
                 f"Unknown time zone {plan.trigger.timezone!r}. Use an IANA name such as "
                 "Europe/Berlin."

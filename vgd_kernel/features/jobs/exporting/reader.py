@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from graphlib import CycleError, TopologicalSorter
 from keyword import iskeyword
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from pydantic import BaseModel, ValidationError
 
@@ -36,9 +36,6 @@ from vgd_kernel.nodes.common.inject import Inject
 from vgd_kernel.toolkit.js.values import to_text
 from vgd_kernel.toolkit.values.paths import parse_message_path
 from vgd_kernel.toolkit.values.typed_inputs import constant_input, parse_json, with_exact_integer
-
-Config = TypeVar("Config", bound=BaseModel)
-
 
 Node = Mapping[str, Any]
 
@@ -406,7 +403,7 @@ class _Reader:
             self.parameters[name] = default
 
 
-def _config(node_type: type[Config], node: Node) -> Config:
+def _config[Config: BaseModel](node_type: type[Config], node: Node) -> Config:
     fields = {name: node[name] for name in node_type.model_fields if name in node}
     try:
         return node_type.model_validate(fields)
@@ -458,7 +455,7 @@ def constant(value: Any, kind: str, where: str) -> Any:
         value = with_exact_integer(value, kind)
         plain = parse_json(to_text(value)) if kind == "json" else constant_input(value, kind)
         return json.loads(json.dumps(plain, allow_nan=False))
-    except (ExpressionError, ValueError):
+    except ExpressionError, ValueError:
         raise ExportError(f"{where} is {value!r}, which is not a valid {kind!r} value.") from None
 
 

@@ -296,6 +296,6 @@ def _stamps(files: Iterable[Input], locate: Callable[[str], Path]) -> list[str]:
                 stamps.append(f"{status.st_size} {status.st_mtime_ns}")
             else:  # it is written anew in each run
                 stamps.append(file_digest(path))
-        except (OSError, ValueError):
+        except OSError, ValueError:
             stamps.append("")  # a pattern or a missing file, which its own node reports
     return stamps

@@ -142,7 +142,7 @@ def read_entries(file: Path) -> list[Entry]:
     """Return the entries of a job's file; none if it is missing or damaged."""
     try:
         return parse_entries(file.read_text("utf-8"))
-    except (OSError, UnicodeDecodeError, FlowSyntaxError):
+    except OSError, UnicodeDecodeError, FlowSyntaxError:
         return []
 
 

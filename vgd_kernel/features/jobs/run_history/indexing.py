@@ -412,7 +412,7 @@ def quoted_rows(text: str, payload: Any) -> BadRows | None:
             if dtype.kind in "OU":
                 try:
                     rows = table[table.iloc[:, position].isin([value]).to_numpy()]
-                except (TypeError, ValueError):
+                except TypeError, ValueError:
                     continue
                 if len(rows):
                     return BadRows(rows.head(MAX_ROWS), str(table.columns[position]), len(rows))

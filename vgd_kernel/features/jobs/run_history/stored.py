@@ -75,7 +75,7 @@ class StoredRun:
 
         try:
             run = cls(json.loads(read(INDEX)), lambda name: read(name + VALUE_SUFFIX))
-        except (ValueError, AttributeError):
+        except ValueError, AttributeError:
             raise HistoryError("The index of this history is damaged.") from None
         run._results = folder.parent.parent if folder.parent.name == HISTORY else None
         if not run.index.get("is_final") and (folder / REACHED).is_file():

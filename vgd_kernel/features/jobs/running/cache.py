@@ -147,7 +147,7 @@ class NotebookCache:
         try:
             entry = json.loads((self._folder / f"{key}.json").read_text(encoding="utf-8"))
             run = CachedRun(**entry | {"output": Path(entry["output"])})
-        except (OSError, ValueError, KeyError, TypeError):
+        except OSError, ValueError, KeyError, TypeError:
             return None
         return run if run.begun >= since and run.output.is_file() else None
 
@@ -173,7 +173,7 @@ class NotebookCache:
                     follows = file.stat().st_mtime >= continued_s or is_unfinished
             except FileNotFoundError:  # earlier versions did not record this
                 keys, before, follows = [], [key], False
-            except (OSError, ValueError, KeyError, TypeError):
+            except OSError, ValueError, KeyError, TypeError:
                 keys, before, follows = [], [], False
             has_failed = key in keys and not self._has(key)
             is_superseded = key not in keys and key not in before
@@ -193,7 +193,7 @@ class NotebookCache:
         try:
             latest = json.loads((self._folder / f"{notebook.name}.latest").read_bytes())
             return latest["run"], [run for key in latest["keys"] if (run := self.find(key, 0))]
-        except (OSError, ValueError, KeyError, TypeError):
+        except OSError, ValueError, KeyError, TypeError:
             return "", []
 
     def forget(self, key: str) -> None:
@@ -261,7 +261,7 @@ def files_in_key(notebook: Path, inputs: Sequence[str]) -> list[Path]:
     try:
         code = local_code(notebook, _sources(notebook, read_notebook(notebook)))
         declared = [file for pattern in inputs for file in _matches(notebook, pattern)]
-    except (TargetError, OSError, ValueError, NotImplementedError):  # an absolute pattern
+    except TargetError, OSError, ValueError, NotImplementedError:  # an absolute pattern
         return []
     return [*map(notebook.parent.joinpath, code), *declared]
 
@@ -369,5 +369,5 @@ def _source_of(file: Path) -> str:
         if file.suffix == ".ipynb":  # without its outputs
             return "\n".join(code_of(read_notebook(file)))
         return file.read_bytes().decode(errors="backslashreplace")
-    except (OSError, TargetError):
+    except OSError, TargetError:
         return ""  # if the notebook does use it, its run says so

@@ -54,7 +54,7 @@ def read_notebook(path: Path) -> dict[str, Any]:
             f"Cannot read the notebook {path}: {error.strerror or error}. Check that the path "
             "points to an .ipynb file."
         ) from None
-    except (ValueError, KeyError, TypeError, AttributeError):
+    except ValueError, KeyError, TypeError, AttributeError:
         raise TargetError(
             f"{path} is not a valid notebook (nbformat 4). Open and save it in JupyterLab."
         ) from None
@@ -247,5 +247,5 @@ def _comments(source: str) -> dict[int, str]:
 def _literal(value: ast.expr | None) -> Any:
     try:
         return ast.literal_eval(value) if value is not None else None
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return None

@@ -88,7 +88,7 @@ def object_source(parameter: Parameter, value: Any) -> str:
     parsers: dict[str, Any] = {"date": date.fromisoformat, "Decimal": Decimal}
     try:
         parsers.get(parameter.object_type, datetime.fromisoformat)(str(value))
-    except (ValueError, ArithmeticError):
+    except ValueError, ArithmeticError:
         return ""
     return CONSTRUCTORS[parameter.object_type].format(str(value))
 
@@ -161,7 +161,7 @@ def due_source(parameter: Parameter, value: Any) -> str:
     """
     try:
         moment = datetime.fromisoformat(value)
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         raise ParameterError(
             f"The parameter {parameter.name!r} must be a {parameter.time_type}, but got "
             f"{value!r}. Use the format 2026-01-31 or 2026-01-31T06:00.",

@@ -22,7 +22,7 @@ class RunDatasets:
     accesses: Sequence[DatasetAccess]
 
     @classmethod
-    def read(cls, root: Path, run: JobRun) -> "RunDatasets":
+    def read(cls, root: Path, run: JobRun) -> RunDatasets:
         """Read the file in a run's folder. Blocks."""
         accesses = read_accesses(root / run.folder / DATASETS) if run.folder else []
         return cls(run, root, [with_gone_files(each) for each in accesses])

@@ -31,7 +31,7 @@ def due(
         try:
             certificate = x509.load_pem_x509_certificate(base64.b64decode(data[f"{pod}.crt"]))
             certificate.verify_directly_issued_by(root)
-        except (KeyError, ValueError, InvalidSignature):
+        except KeyError, ValueError, InvalidSignature:
             return False
         is_young = now_s < half_life_s(certificate)
         return is_young and f"{pod}.key" in data and certificate.serial_number not in revoked

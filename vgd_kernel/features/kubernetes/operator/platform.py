@@ -80,7 +80,7 @@ class Platform:
 def _error_of(answer: httpx.Response) -> Json:
     try:
         return dict(answer.json()) if answer.is_error else {}
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return {}
 
 

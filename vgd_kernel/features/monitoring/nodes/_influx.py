@@ -123,7 +123,7 @@ def nanoseconds(time: Any, unit: str) -> int:
             return int(since // datetime.timedelta(microseconds=1)) * 1000 + rest_ns
         if not isinstance(time, bool) and math.isfinite(time):
             return int(Decimal(str(time)) * UNITS_NS[unit])
-    except (ValueError, TypeError, KeyError, OverflowError):
+    except ValueError, TypeError, KeyError, OverflowError:
         pass  # reported below
     raise MessageError(
         f'Invalid time {time!r:.60} with the unit "{unit}". Use a date, an ISO 8601 string, or a '

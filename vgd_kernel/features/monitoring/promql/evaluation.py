@@ -13,7 +13,6 @@ from bisect import bisect_right
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from functools import lru_cache, partial
-from typing import TypeVar
 
 from vgd_kernel.features.monitoring.promql.functions import (
     AGGREGATIONS,
@@ -242,11 +241,8 @@ class History:
                 yield key, series
 
 
-_Named = TypeVar("_Named", Sample, Selector)
-
-
-def _by_name(items: Iterable[_Named]) -> defaultdict[str, list[_Named]]:
-    groups: defaultdict[str, list[_Named]] = defaultdict(list)
+def _by_name[Named: (Sample, Selector)](items: Iterable[Named]) -> defaultdict[str, list[Named]]:
+    groups: defaultdict[str, list[Named]] = defaultdict(list)
     for item in items:
         groups[item.name].append(item)
     return groups

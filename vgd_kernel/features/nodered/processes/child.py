@@ -96,7 +96,7 @@ class Child:
         """Return the response to a query, or None if the process is down or busy."""
         try:
             answer: dict[str, Any] = await asyncio.wait_for(self.link.ask(*call), QUERY_TIMEOUT_S)
-        except (LinkError, TimeoutError):
+        except LinkError, TimeoutError:
             return None
         return answer
 

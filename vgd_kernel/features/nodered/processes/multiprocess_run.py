@@ -126,7 +126,7 @@ class SpreadRun:
             await self._start_children()
             if self._options.strict:
                 refuse(self.problems, strict=True)
-        except (FlowInvalidError, asyncio.CancelledError):
+        except FlowInvalidError, asyncio.CancelledError:
             await self.stop()
             raise
 

@@ -25,7 +25,7 @@ def read_entries(text: bytes, what: str) -> Any:
     try:
         with without_collector():
             return [share(msgspec.json.decode(item)) for item in _split_array(text)]
-    except (msgspec.MsgspecError, RecursionError, UnicodeDecodeError):
+    except msgspec.MsgspecError, RecursionError, UnicodeDecodeError:
         return read_json(text, what)  # not an array, lone surrogates, or huge numbers
 
 

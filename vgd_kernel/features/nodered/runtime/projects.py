@@ -90,7 +90,7 @@ def _load(folder: Path, config: Mapping[str, Any]) -> Project:
     try:
         names = manifest["node-red"]["settings"]
         paths = [(file.parent / names[key]).resolve() for key in ("flowFile", "credentialsFile")]
-    except (LookupError, TypeError):
+    except LookupError, TypeError:
         paths = []
     if not paths or not all(path.is_relative_to(folder.resolve()) for path in paths):
         raise FlowError(

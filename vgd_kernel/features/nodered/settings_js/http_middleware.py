@@ -157,7 +157,7 @@ class PortSettings:
             plain = StaticFolder.model_validate(
                 {"path": path, "root": root, "cors": cors_table(cors)}
             )
-        except (KeyError, ValueError):
+        except KeyError, ValueError:
             raise GuardError(js.file, "httpStatic", "its CORS options are invalid") from None
         folder = _with_options(plain, entry.get("options") or {})
         layers = static_layers(folder or plain, auth)

@@ -76,7 +76,7 @@ def basic_auth(js: SettingsJs, name: str, value: Any, *, websockets: bool = Fals
     """
     try:
         return BasicAuth(user=value["user"], password=value["pass"], websockets=websockets)
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         cause = "it must have a user, and a pass as printed by `npx node-red-admin hash-pw`"
         raise GuardError(js.file, name, cause) from None
 
@@ -149,7 +149,7 @@ def _changes(
         try:
             if js.get(name) is not None:
                 yield name, table, key, convert(js.get(name))
-        except (KeyError, TypeError, ValueError):
+        except KeyError, TypeError, ValueError:
             skipped.append(f"{name} (invalid value)")
     admin_root, serve = js.root("httpAdminRoot"), settings[ServeSettings]
     if admin_root is not None:
@@ -218,7 +218,7 @@ def _with_logins(js: SettingsJs, settings: Settings, skipped: list[str]) -> Sett
             "admin_default": serve.admin_default or (default or {}).get("permissions"),
         }
         return settings.with_values({"serve": logins})
-    except (AttributeError, KeyError, TypeError, PlatformError):
+    except AttributeError, KeyError, TypeError, PlatformError:
         cause = (
             "each user needs a username, each token a token and a user, and permissions are text"
         )

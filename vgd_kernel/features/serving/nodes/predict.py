@@ -220,7 +220,7 @@ class Predict(NodeWithCredentials):
             parts = urlsplit(self.url.strip())
             usual = {"http": 80, "https": 443}[parts.scheme]
             return "" if "@" in parts.netloc else parts.hostname or "", parts.port or usual
-        except (KeyError, ValueError):
+        except KeyError, ValueError:
             return "", 0
 
 

@@ -47,7 +47,7 @@ def detached(estimator: Any) -> tuple[Any, list[str]]:
     copier = _Copier()
     try:
         copier.dump(estimator)
-    except (pickle.PicklingError, TypeError):  # skops reports a part that cannot be saved
+    except pickle.PicklingError, TypeError:  # skops reports a part that cannot be saved
         return estimator, []
     if not copier.definitions:
         return estimator, []

@@ -141,7 +141,7 @@ class DuckDriver(Driver, SharingDriver):
                     return duckdb.connect(database.file, read_only=True, config=config)
                 try:
                     return duckdb.connect(database.file or ":memory:", config=config)
-                except (duckdb.IOException, duckdb.ConnectionException):
+                except duckdb.IOException, duckdb.ConnectionException:
                     if not database.read_only:
                         raise
                     return duckdb.connect(database.file, read_only=True, config=config)
@@ -309,7 +309,7 @@ class DuckDriver(Driver, SharingDriver):
             if "foreign key" not in str(error):  # a row may refer to an earlier one
                 raise
             raise BulkError from None
-        except (duckdb.ProgrammingError, duckdb.NotSupportedError):
+        except duckdb.ProgrammingError, duckdb.NotSupportedError:
             raise BulkError from None  # columns are typed more strictly than parameters
         is_all_ignored = not changed and not re.search(r"(?i)\bupdate\b", text)
         if changed != len(rows) and not is_all_ignored:  # rows may have conflicted with each other
@@ -534,6 +534,6 @@ def as_table(rows: Sequence[Sequence[Any]]) -> Any:
                 return None
         try:
             arrays[f"p{at}"] = pyarrow.array(cells)
-        except (pyarrow.ArrowException, OverflowError, TypeError):
+        except pyarrow.ArrowException, OverflowError, TypeError:
             return None
     return pyarrow.table(arrays)

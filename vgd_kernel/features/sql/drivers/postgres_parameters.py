@@ -155,7 +155,7 @@ def takes_json(cursor: Any, statement: Statement, at: int) -> bool:
     text = statement.with_marks("$1 " if n == at else "NULL " for n in range(len(statement.keys)))
     try:
         cursor.execute(f"SAVEPOINT vgd_list; PREPARE vgd_list AS {text}")
-    except (cursor.connection.ProgrammingError, cursor.connection.DataError):
+    except cursor.connection.ProgrammingError, cursor.connection.DataError:
         cursor.execute("ROLLBACK TO vgd_list")
         return False
     cursor.execute(

@@ -180,7 +180,7 @@ class Steps(Binder):
                     body = self._for_table(message.tables[0], preamble)
                 else:
                     body = self._for_statement(message)
-            except (Error, SqlError, TypeError, ValueError):
+            except Error, SqlError, TypeError, ValueError:
                 return  # the ordinary path reports it, if the current catalog agrees
             if not body:
                 return

@@ -171,7 +171,7 @@ class ServerDriver(Driver):
             )
         try:
             url = sqlalchemy.make_url(self._database.url)
-        except (exc.ArgumentError, ValueError):
+        except exc.ArgumentError, ValueError:
             raise SqlError(
                 "The database URL is missing or invalid. Under Credentials, enter a URL such as "
                 "postgresql://USER:PASSWORD@HOST/NAME."

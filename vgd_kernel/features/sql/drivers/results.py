@@ -432,7 +432,7 @@ def _has_arrow_type(cells: list[Any]) -> bool:
 
     try:
         kind = str(pyarrow.array(cells).type)
-    except (pyarrow.ArrowException, OverflowError, TypeError):
+    except pyarrow.ArrowException, OverflowError, TypeError:
         return False
     return not ("double" in kind and mixes_booleans(cells))
 
@@ -512,7 +512,7 @@ def restored(cells: list[Any], declared: str) -> list[Any]:
         parse = lambda number: Decimal(repr(number)) + zero  # noqa: E731 - as the other parsers
     try:
         return [None if cell is None else parse(cell) for cell in cells] if parse else cells
-    except (ValueError, TypeError, LookupError, ArithmeticError):
+    except ValueError, TypeError, LookupError, ArithmeticError:
         return cells
 
 

@@ -42,7 +42,7 @@ def local_time(value: Any, zone: str) -> Any:
     """Return an ISO time with an offset as the clock time in a zone; other values as they are."""
     try:
         moment = datetime.fromisoformat(value)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return value
     if moment.tzinfo is None:
         return value

@@ -118,7 +118,7 @@ def _cells(column: Any, type: str) -> Iterator[Any]:
         if re.match(_EXACT.get(str(cells.type).removeprefix("large_"), "$^"), type):
             return
         texts = pc.utf8_rtrim(cells.cast(pa.string()), "0:.")
-    except (pa.ArrowException, OverflowError, TypeError):  # nested, or of several types
+    except pa.ArrowException, OverflowError, TypeError:  # nested, or of several types
         yield from column
         return
     shapes = [

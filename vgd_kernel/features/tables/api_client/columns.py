@@ -67,7 +67,7 @@ def _has_only_empty_lists(column: pd.Series[Any]) -> bool:
 def _type_of(column: pd.DataFrame) -> Any:
     try:
         return to_arrow(column.dropna().head(_SAMPLE_ROWS)).schema.types[0]
-    except (pa.ArrowException, OverflowError, TypeError, ValueError):  # its values are mixed
+    except pa.ArrowException, OverflowError, TypeError, ValueError:  # its values are mixed
         return pa.null()
 
 

@@ -56,7 +56,7 @@ def parse_page(number: int, request: Request, answer: HttpAnswer, records_path: 
     page = f"Page {number:,} of {request.address}"
     try:
         document = json.loads(answer.body)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         text = f"{page} is not JSON. Check the URL. The response was: {excerpt(answer.body)}"
         raise FlowError(text) from None
     errors = value_at(document, "errors")  # GraphQL reports them with the status 200
@@ -178,6 +178,6 @@ def value_at(document: Any, path: str) -> Any:
     key, _, rest = path.removeprefix(f"{ROOT}.").partition(".")
     try:
         child = document[int(key)] if isinstance(document, list) else document[key]
-    except (LookupError, TypeError, ValueError):
+    except LookupError, TypeError, ValueError:
         return UNDEFINED
     return value_at(child, rest)

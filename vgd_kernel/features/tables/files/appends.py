@@ -46,7 +46,7 @@ class Appends:
         self._log: AppendLog | None
         try:
             self._log = ctx.service(AppendLog)
-        except (PlatformError, KeyError):
+        except PlatformError, KeyError:
             self._log = None
 
     def once(self, msg: Message, name: str, style: Style) -> SaveOnce:
@@ -210,6 +210,6 @@ def _digest(frame: pd.DataFrame) -> str:
 
     try:
         hashes = hash_pandas_object(frame, index=False)
-    except (TypeError, ValueError):  # it has lists in its cells
+    except TypeError, ValueError:  # it has lists in its cells
         hashes = hash_pandas_object(frame.map(repr), index=False)
     return hashlib.sha256(repr(list(frame)).encode() + hashes.to_numpy().tobytes()).hexdigest()

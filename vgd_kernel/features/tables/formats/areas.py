@@ -94,7 +94,7 @@ def named_areas(path: Path) -> list[Area] | None:
         with zipfile.ZipFile(path) as archive:
             book = _root(archive, _BOOK)
             return [*_tables(archive, book), *_defined_names(book)]
-    except (zipfile.BadZipFile, LookupError, ValueError, ET.ParseError, TableError):
+    except zipfile.BadZipFile, LookupError, ValueError, ET.ParseError, TableError:
         return None
 
 

@@ -95,7 +95,7 @@ def column_of(name: str, cells: Sequence[Any], *, is_exact: bool = False) -> Col
         try:
             values = cells if is_uniform else [x if type(x) in own else None for x in cells]
             column.values = _array(values, has_days=datetime.date in own & counts.keys())
-        except (OverflowError, pa.ArrowInvalid):  # too many digits for a number
+        except OverflowError, pa.ArrowInvalid:  # too many digits for a number
             column.has_long_integers, own = int in own, set()
     if counts.keys() - own - {type(None)} or not kinds:
         if counts.keys() == {str}:

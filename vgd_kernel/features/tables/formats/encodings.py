@@ -19,7 +19,7 @@ def encoding_of(data: bytes, named: str, *, is_whole: bool) -> str:
     if named:
         try:
             "a".encode(named)
-        except (LookupError, ValueError):
+        except LookupError, ValueError:
             raise TableError(
                 f'unknown encoding "{named}". Use a name such as utf-8 or cp1252.',
                 field="encoding",

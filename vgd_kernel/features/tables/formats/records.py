@@ -412,7 +412,7 @@ def _convert_exactly(column: Column, kind: Any) -> bool:
             values = pa.array([None if x is None else Decimal(repr(x)) for x in cells], kind)
         else:
             return False
-    except (pa.ArrowException, KeyError, TypeError):
+    except pa.ArrowException, KeyError, TypeError:
         return False
     column.values, column.texts, column.objects = pa.chunked_array([values]), None, None
     return True

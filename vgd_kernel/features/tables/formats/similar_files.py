@@ -138,7 +138,7 @@ def _batches(
             if size_bytes >= BATCH_BYTES or not size_bytes:
                 yield batch
                 batch, size_bytes = [], 0
-    except (FlowError, OSError):
+    except FlowError, OSError:
         yield batch  # an error in an earlier file is reported first
         raise
     yield batch

@@ -385,7 +385,7 @@ def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterato
                 origin = system.unstrip_protocol(name)
                 source = _saved(label, origin, _chunks(file), scratch, options)
             yield replace(source, constants=constants, warnings=warnings)
-    except (TableError, SandboxError):
+    except TableError, SandboxError:
         raise
     except FileNotFoundError:
         raise TableError(f"No table was found at {shown}. Check the URL.") from None

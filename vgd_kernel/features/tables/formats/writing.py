@@ -289,7 +289,7 @@ def _refuse_far_times(frame: pd.DataFrame) -> None:
     for name, column in frame.select_dtypes("datetimetz").items():
         try:
             is_far = column.min().year < 1 or column.max().year > 9999
-        except (OverflowError, ValueError, NotImplementedError):  # since pandas 3
+        except OverflowError, ValueError, NotImplementedError:  # since pandas 3
             is_far = True
         if is_far:
             raise TableError(
@@ -325,7 +325,7 @@ def _is_mixed_up_to(column: pd.Series[Any]) -> Callable[[int], bool]:
 def _has_one_type(column: pd.Series[Any]) -> bool:
     try:
         kind = str(pa.array(column, from_pandas=True).type)
-    except (pa.ArrowException, OverflowError):
+    except pa.ArrowException, OverflowError:
         return arrow_columns.as_maps(column) is not None
     return not (re.search("double|float", kind) and arrow_columns.mixes_booleans(column))
 

@@ -174,7 +174,7 @@ def _is_too_complex(code: str) -> bool:
         return True
     try:
         parse_python("(" * _SPARE_NESTING + code + ")" * _SPARE_NESTING, mode="eval")
-    except (SyntaxError, RecursionError, MemoryError):  # the last is the parser's stack overflow
+    except SyntaxError, RecursionError, MemoryError:  # the last is the parser's stack overflow
         return True
     return False
 
@@ -442,7 +442,7 @@ def _fold_constants(
     work = _ARITHMETIC[sign][1]
     try:  # in floats first: 9 ^ 9 ^ 9 in integers takes hours
         fixed = float(work(float(left), float(right)))
-    except (ArithmeticError, TypeError):
+    except ArithmeticError, TypeError:
         fixed = float("inf")
     if not abs(fixed) < float("inf"):
         raise scope.wrong(

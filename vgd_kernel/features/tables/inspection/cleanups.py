@@ -21,7 +21,7 @@ def cleanups(table: pd.DataFrame, *, is_cut: bool) -> Iterator[dict[str, Any]]:
     """Yield the ``label``, ``type`` and ``fields`` of each step that the table needs."""
     try:
         repeats = int(table.duplicated().sum())
-    except (TypeError, NotImplementedError):  # cells hold lists or objects
+    except TypeError, NotImplementedError:  # cells hold lists or objects
         return
     for name, column in table.iloc[:, :SHOWN_COLUMNS].items():
         values = column.dropna().unique() if kind_of(column) == "text" else ()

@@ -30,7 +30,7 @@ def with_last_submissions(
         batch = Batch({}, None, form.timeout_s, lambda *_: None, parameters, form.free_text_names)
         try:
             plan = with_parameters(plan, steps.all, batch)
-        except (FlowError, NodeConfigError):
+        except FlowError, NodeConfigError:
             continue  # a step refuses the values, so the flow's own parameters apply
         plan = replace(plan, environment=plan.environment.with_parameters(parameters))
     return plan

@@ -354,7 +354,7 @@ class Upstream:
             arrivals = self.arrivals(node.id, visited)
             try:
                 preview = self.preview(node, arrivals)
-            except (UnapprovedAddressError, NeedsRunError):
+            except UnapprovedAddressError, NeedsRunError:
                 raise
             except FlowError as error:
                 if isinstance(node.config, Pipe):  # the sandbox may be the cause of any error

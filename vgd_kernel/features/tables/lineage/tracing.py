@@ -7,7 +7,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from graphlib import TopologicalSorter
-from typing import Generic, Literal, NamedTuple, Protocol, Self, TypeVar
+from typing import Literal, NamedTuple, Protocol, Self
 
 import numpy as np
 import pandas as pd
@@ -37,9 +37,6 @@ class TracedTable(Protocol):
     def inputs(self) -> Sequence[Self]: ...
 
 
-T = TypeVar("T", bound=TracedTable)
-
-
 class Output(NamedTuple):
     """A retained message: its sender, the output, and its number there."""
 
@@ -49,7 +46,7 @@ class Output(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class InputRows(Generic[T]):
+class InputRows[T: TracedTable]:
     """Some rows of a step's input."""
 
     table: T
@@ -57,7 +54,7 @@ class InputRows(Generic[T]):
 
 
 @dataclass(frozen=True, slots=True)
-class Repeats(Generic[T]):
+class Repeats[T: TracedTable]:
     """The rows that a join has repeated, because each has several matches.
 
     Attributes:
@@ -69,7 +66,7 @@ class Repeats(Generic[T]):
     matches: InputRows[T]
 
 
-def upstream_first(last: T, inputs_of: Callable[[T], Sequence[T]]) -> list[T]:
+def upstream_first[T: TracedTable](last: T, inputs_of: Callable[[T], Sequence[T]]) -> list[T]:
     """Return a table and those before it, each after its inputs."""
     graph: dict[T, Sequence[T]] = {}
     pending = [last]
@@ -81,7 +78,7 @@ def upstream_first(last: T, inputs_of: Callable[[T], Sequence[T]]) -> list[T]:
     return list(TopologicalSorter(graph).static_order())
 
 
-class Lineage(ABC, Generic[T]):
+class Lineage[T: TracedTable](ABC):
     """Answers questions about one table. A subclass provides the tables and their `Link`s.
 
     Its methods block, and raise `FlowError` if there is no answer. The DataFrames may share memory

@@ -22,7 +22,7 @@ def wrapped(line: str, indent: str) -> str:
     if len(indent + line) > _LINE and "\n" not in line and not line.startswith(" "):
         try:
             (statement,) = parse_python(line).body
-        except (SyntaxError, ValueError):  # the first line of a block
+        except SyntaxError, ValueError:  # the first line of a block
             return indent + line
         if isinstance(statement, ast.Assign):
             head = f"{indent}{_text(line, statement.targets[0])} = "

@@ -156,7 +156,7 @@ def offsets_as_text(cells: Any) -> list[Any]:
 
     try:
         kind = str(pa.infer_type(cells, from_pandas=True))
-    except (pa.ArrowException, TypeError, OverflowError):  # the conversion will report it
+    except pa.ArrowException, TypeError, OverflowError:  # the conversion will report it
         return []
     if kind.startswith("timestamp"):
         moments = [cell if cell is not pd.NaT and hasattr(cell, "hour") else None for cell in cells]
@@ -239,7 +239,7 @@ def _type_with_maps(cells: list[Any]) -> Any:
 
     try:
         return _widened(pa.array(cells, from_pandas=True).type)
-    except (pa.ArrowInvalid, pa.ArrowTypeError):
+    except pa.ArrowInvalid, pa.ArrowTypeError:
         cells = [cell for cell in cells if pd.isna(cell) is not True]
         if all(isinstance(cell, dict) for cell in cells):
             names = dict.fromkeys(name for cell in cells for name in cell)
@@ -270,7 +270,7 @@ def as_maps(column: Any) -> Any:
     try:
         kind = _type_with_maps(cells := list(map(with_pairs, column)))
         return pa.array(cells, kind, from_pandas=True) if "map<" in str(kind) else None
-    except (pa.ArrowException, TypeError, OverflowError):
+    except pa.ArrowException, TypeError, OverflowError:
         return None
 
 
@@ -319,7 +319,7 @@ def _from_pandas(frame: Any, schema: Any) -> Any:
 
     try:
         return pa.Table.from_pandas(frame, schema, preserve_index=False)
-    except (pa.ArrowInvalid, pa.ArrowTypeError):
+    except pa.ArrowInvalid, pa.ArrowTypeError:
         for at in (at for at, dtype in enumerate(frame.dtypes) if dtype == "object"):
             if (maps := as_maps(frame.iloc[:, at])) is not None:
                 frame.isetitem(at, pd.arrays.ArrowExtensionArray(maps))
@@ -482,7 +482,7 @@ def _in_type(column: Any, kind: Any, *, takes_lists: bool = False) -> Any:
             array = uuid_array(cells, kind)
         else:
             array = _with_list_nans(pa.array(cells, kind), marks=False)
-    except (pa.ArrowException, TypeError, ValueError, OverflowError):
+    except pa.ArrowException, TypeError, ValueError, OverflowError:
         return None
     before, after = cells.tolist(), object_cells(array).tolist()
     if kind.num_fields:

@@ -55,7 +55,7 @@ def cast_decimals(values: Any, digits: Any, index: Any) -> Any:
         array = values if isinstance(values, pa.Array | pa.ChunkedArray) else pa.array(values)
         cast = cast_checked(array, pa.decimal128(*digits))
         return pd.Series(pd.arrays.ArrowExtensionArray(cast), index)
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         return None
 
 

@@ -98,7 +98,7 @@ async def load_sources(ctx: Context, path: Path, settings: TableSettings) -> Non
                 await _in_thread(ctx, settings, source.load)
 
 
-async def _in_thread(
+async def _in_thread[T](
     ctx: Context, settings: TableSettings, compute: Callable[[Work], T], *, is_quiet: bool = False
 ) -> T:
     """Compute with a progress status; the work stops when the caller is cancelled."""

@@ -80,7 +80,7 @@ def scan_parquet(files: Sequence[File], options: Options, scratch: Path) -> Scan
                 if pattern not in excerpts:
                     excerpts[pattern] = read_excerpt(file, source, nulls)
                     intact = intact or (file if count else None)
-            except (OSError, pa.ArrowInvalid):
+            except OSError, pa.ArrowInvalid:
                 if not file.constants:
                     raise
                 damaged.append((file, nulls))  # the query fails unless it skips this partition

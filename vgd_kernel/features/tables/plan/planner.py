@@ -65,7 +65,7 @@ class LazyPlanner:
             if may_choose and format and self._prefers_pandas(ctx, paths, format):
                 return ""
             is_optional = may_choose and not format and self._prefers_query(ctx, paths, options)
-        except (OSError, ValueError):
+        except OSError, ValueError:
             return ""  # the reader reports it
         if is_optional:
             with contextlib.suppress(OutOfMemoryError):
@@ -201,7 +201,7 @@ def _polars_version() -> tuple[int, ...]:
 def _has_polars() -> bool:
     try:
         return util.find_spec("polars") is not None and _polars_version() >= _MIN_POLARS
-    except (ImportError, ValueError):
+    except ImportError, ValueError:
         return False
 
 

@@ -218,7 +218,7 @@ class LazyTable(Deferred):
                 step = getattr(reason, "step", None)
                 for each in [each for each in self.steps() if each.step is step] or self.walk():
                     each.refusal = str(reason)
-            except (FlowError, OSError, pl.exceptions.PolarsError):
+            except FlowError, OSError, pl.exceptions.PolarsError:
                 if not self._files_have_changed():  # which is then the cause
                     raise
             if self._files_have_changed():

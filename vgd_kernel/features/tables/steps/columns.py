@@ -219,7 +219,7 @@ def zone_literal(name: str, field: str) -> str:
     """Return the code of a time zone's name."""
     try:
         ZoneInfo(name.strip())
-    except (KeyError, ValueError, OSError):
+    except KeyError, ValueError, OSError:
         seen = f'Unknown time zone "{name}".'
         raise FieldError(f"{seen} Use a name such as Europe/Paris.", field=field) from None
     return literal(name.strip())

@@ -95,7 +95,7 @@ def file_stamps(list_files: Callable[[], Iterable[Path]]) -> FileStamps:
     """Return the present state of some files; blocks."""
     try:
         statuses = [(path, path.stat()) for path in list_files()]
-    except (OSError, ValueError, FlowError):  # they are gone, or the reader reports the name
+    except OSError, ValueError, FlowError:  # they are gone, or the reader reports the name
         return frozenset()
     return frozenset((path, status.st_mtime_ns, status.st_size) for path, status in statuses)
 

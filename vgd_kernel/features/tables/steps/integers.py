@@ -142,7 +142,7 @@ def _overflows(table: Table, in_integers: str, in_floats: str) -> bool:
 
     try:
         results = [_cells(table, code) for code in (in_integers, in_floats)]
-    except (OverflowError, ValueError):  # Arrow raises on overflow
+    except OverflowError, ValueError:  # Arrow raises on overflow
         return True
     if isinstance(results[0], int) and abs(results[0]) > LARGEST:  # too large for any column
         return True

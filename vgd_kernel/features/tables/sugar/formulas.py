@@ -40,7 +40,7 @@ def read_formula(entry: Fields) -> Any:
         value = expression_of(parse(text))
         value = value if isinstance(value, Column) else col.lit(value)
         return value if formula_of(value) == text else text
-    except (FlowError, AttributeError, LookupError, TypeError, ValueError):
+    except FlowError, AttributeError, LookupError, TypeError, ValueError:
         return text
 
 

@@ -146,7 +146,7 @@ class SeriesTable:
         has_offsets = kind_of(times) == "text" and share(times, rf".*:[\d.]+{_UTC_OFFSET}") == 1
         try:
             dates = pd.to_datetime(times, format="ISO8601", utc=has_offsets)
-        except (ValueError, TypeError):
+        except ValueError, TypeError:
             raise FieldError(
                 f'Column "{self.time}" must hold dates, years, ISO 8601 strings of one zone or '
                 'milliseconds. Convert it with "clean table".',
@@ -387,7 +387,7 @@ def _float(value: Any) -> float:
         return math.nan
     try:
         return float(value)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return math.nan
 
 
@@ -406,7 +406,7 @@ def _seconds(value: Any, path: str) -> float:
     is_date = isinstance(value, datetime.date)
     try:
         return datetime.datetime.fromisoformat(value.isoformat() if is_date else value).timestamp()
-    except (TypeError, ValueError, OverflowError, OSError):
+    except TypeError, ValueError, OverflowError, OSError:
         raise MessageError(
             f"msg.{path} is {'missing' if value is None else shortened(value)}; expected a date, "
             "an ISO 8601 string or milliseconds since 1970. Convert it, or clear the Time field."

@@ -362,7 +362,7 @@ def flat_part(use: MessageUse, msg: Message) -> bytes | None:
                 return None
     try:
         text = msgspec.json.encode(part)
-    except (OverflowError, UnicodeEncodeError):
+    except OverflowError, UnicodeEncodeError:
         return None
     return None if b"null" in text or _MARK_BYTES in text else text
 
@@ -404,7 +404,7 @@ def _no_float(value: Any) -> bool:
 def _json(packed: Any) -> bytes:
     try:
         return msgspec.json.encode(packed)
-    except (OverflowError, UnicodeEncodeError, TypeError):  # big integers, lone surrogates
+    except OverflowError, UnicodeEncodeError, TypeError:  # big integers, lone surrogates
         return json.dumps(packed).encode()
 
 

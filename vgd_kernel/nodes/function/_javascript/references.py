@@ -29,7 +29,7 @@ def fingerprint(value: Any) -> object:
     """Return something that stays equal only while a value is unchanged."""
     try:
         return _encode(value)
-    except (TypeError, ValueError, OverflowError, RecursionError):
+    except TypeError, ValueError, OverflowError, RecursionError:
         return object()
 
 

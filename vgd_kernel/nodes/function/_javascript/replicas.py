@@ -393,7 +393,7 @@ class Replicas:
             return False
         try:
             return not _LONG_INTEGER.search(text) and bool(self.value_of(text) == value)
-        except (RecursionError, LookupError, ValueError, TypeError):
+        except RecursionError, LookupError, ValueError, TypeError:
             return False
 
     def mark_lossy(self, replica: Replica, key: str) -> None:

@@ -604,7 +604,7 @@ def translated(source: str, clocks: frozenset[str] = frozenset()) -> Translation
     statements = _Translator(parsed, clocks)
     try:
         exec(statements.source(), _NAMES, namespace)  # noqa: S102 - generated code
-    except (UnknownError, SyntaxError, RecursionError, MemoryError):
+    except UnknownError, SyntaxError, RecursionError, MemoryError:
         return None  # the last three: Python's compiler has limits
     if not statements.is_whole and _affects_rest(source, clocks):
         return None

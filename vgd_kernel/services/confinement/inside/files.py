@@ -147,7 +147,7 @@ class Files:
         if name and not os.path.isabs(name) and os.access(name, os.F_OK):
             try:
                 return list({each.name: each for each in granted() + entries}.values())
-            except (SandboxError, OSError):
+            except SandboxError, OSError:
                 return entries
         return entries
 
@@ -187,7 +187,7 @@ class Files:
     def _is_granted(self, path: str) -> bool:
         try:
             self._ask("stat", path)
-        except (SandboxError, OSError):
+        except SandboxError, OSError:
             return False
         return True
 

@@ -132,7 +132,7 @@ class _Commit:
         self._stores = stores
         self._place = place
 
-    def __await__(self) -> Generator[None, None, None]:
+    def __await__(self) -> Generator[None]:
         self._stores.ask("commit", self._place)
         yield
 

@@ -34,7 +34,7 @@ def loaded(text: str, passphrase: str | None = None) -> Any:
         if "PRIVATE" in text:
             return serialization.load_pem_private_key(data, secret)
         return serialization.load_pem_public_key(data)
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         raise _NO_KEY from None
 
 
@@ -262,7 +262,7 @@ def key_of_jwk(jwk: Mapping[str, str]) -> Reply:
                 key = make(_bytes(jwk["d" if "d" in jwk else "x"]))
             case _:
                 raise KeyError(jwk["kty"])
-    except (KeyError, ValueError, TypeError):
+    except KeyError, ValueError, TypeError:
         raise CipherError("ERR_CRYPTO_INVALID_JWK", f"Invalid JWK {jwk.get('kty')} key") from None
     return {"key": written(key, "pkcs8" if "d" in jwk else "spki")}
 

@@ -61,7 +61,7 @@ class Notes:
             extents = {sheet: Extent(*each) for sheet, each in stored.pop(_EXTENTS, {}).items()}
             titles = {str(name): str(title) for name, title in stored.items()}
             return cls(titles, places, template, extents)
-        except (OSError, ValueError, TypeError, AttributeError, zipfile.BadZipFile):
+        except OSError, ValueError, TypeError, AttributeError, zipfile.BadZipFile:
             return cls()
 
     def save(self, path: Path) -> None:

@@ -8,7 +8,7 @@ import uuid
 from collections.abc import Callable, Iterator, Sequence
 from concurrent import futures
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any
 
 import cloudpickle  # type: ignore[import-untyped]  # it has no types
 import polars as pl
@@ -20,7 +20,7 @@ from vgd_kernel.features.tables.plan.lowering.query import NotLowered
 from vgd_kernel.features.tables.plan.process import QueryError
 from vgd_kernel.features.tables.plan.query_resources import Work
 
-Partition: TypeAlias = Task
+type Partition = Task
 """A nested task that gives a LazyFrame. It is computed as part of the task that contains it."""
 
 _STORING = tasks.store, operator.getitem
@@ -150,7 +150,7 @@ class Graph:
 def _result(download: futures.Future[Any]) -> Any:
     try:
         return download.result()
-    except (ClusterError, NotLowered):
+    except ClusterError, NotLowered:
         raise
     except pl.exceptions.PolarsError as error:
         raise QueryError(f"The query engine failed ({str(error).splitlines()[0]}).") from error

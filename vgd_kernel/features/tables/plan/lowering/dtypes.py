@@ -232,7 +232,7 @@ def _converted(column: pl.Series, dtype: Any) -> pd.Series[Any]:
     if isinstance(dtype, pd.ArrowDtype):
         try:
             array = column.to_arrow().cast(dtype.pyarrow_dtype)
-        except (pa.ArrowInvalid, pa.ArrowTypeError):
+        except pa.ArrowInvalid, pa.ArrowTypeError:
             if "not null" not in dtype.name:  # polars has nulls in all fields of an empty struct
                 raise
             array = pa.array(column.to_arrow().to_pylist(), dtype.pyarrow_dtype)

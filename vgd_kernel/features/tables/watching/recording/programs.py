@@ -48,8 +48,6 @@ def run_script(
         __builtins__=builtins,
         __loader__=SourceFileLoader("__main__", str(file)),
     )
-    if sys.version_info < (3, 14):
-        module.__annotations__ = {}
     try:
         with _as_main(module, [name, *argv], file.resolve().parent):
             code = _compile(recorder, name, content, str(file))

@@ -6,13 +6,12 @@ import sys
 from collections import ChainMap
 from collections.abc import Callable, Mapping
 from itertools import count
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from vgd_kernel.features.tables.watching.recording.recorder import Recorder
     from vgd_kernel.features.tables.watching.recording.rewrite import Site
 
-T = TypeVar("T")
 
 _numbers = count()
 _sites: dict[int, tuple[Recorder, Site]] = {}
@@ -31,7 +30,7 @@ def release(recorder: Recorder) -> None:
             del _sites[number]
 
 
-def tap(number: int, value: T) -> T:
+def tap[T](number: int, value: T) -> T:
     _notify(number, lambda recorder, site, names: recorder.see(site, value, names))
     return value
 
@@ -44,7 +43,7 @@ def start(number: int) -> None:
     _notify(number, lambda recorder, site, names: recorder.enter(site, names))
 
 
-def finish(number: int, value: T) -> T:
+def finish[T](number: int, value: T) -> T:
     """End a statement that is only an expression, whose value a notebook may display."""
     _notify(number, lambda recorder, site, names: recorder.leave(site, names, has_failed=False))
     return value

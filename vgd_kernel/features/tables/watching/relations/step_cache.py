@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Generic, TypeVar
 from weakref import WeakKeyDictionary
 
 from vgd_kernel.features.tables.watching.steps import Step
 
-T = TypeVar("T")
 
-
-class StepCache(Generic[T]):
+class StepCache[T]:
     """Computes a value once for each step, and again if a further assignment has joined it."""
 
     def __init__(self, compute: Callable[[Step], T]) -> None:
