@@ -21,7 +21,7 @@ from hypothesis import HealthCheck, settings
 
 from vgd_kernel.system.patches import defer_iri_grammar
 
-pytest_plugins = ["atomic_patterns", "tiers"]
+pytest_plugins = ["tiers"]
 
 home.replace()
 programs.add_to_path()

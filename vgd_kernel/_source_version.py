@@ -67,7 +67,7 @@ def _git(root: Path, *arguments: str) -> str:
     try:
         command = ("git", *arguments)
         done = subprocess.run(command, cwd=root, capture_output=True, text=True, check=True)  # noqa: S603
-    except OSError, subprocess.CalledProcessError:
+    except (OSError, subprocess.CalledProcessError):
         return ""
     return done.stdout.strip()
 

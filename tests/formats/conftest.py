@@ -9,7 +9,6 @@ from pathlib import Path
 import pytest
 import pytest_asyncio
 from deployment_site import DeploymentSite
-from releases import extract
 from servers import run_platform
 from stored_formats import WRITTEN_IN
 
@@ -67,7 +66,7 @@ def replace_origin(state, former):
 @pytest.fixture
 def stored(request, tmp_path, monkeypatch):
     with tarfile.open(FIXTURES / f"format-{request.param}.tar.xz") as archive:
-        extract(archive, tmp_path)
+        archive.extractall(tmp_path)
     monkeypatch.setenv("VGD_STATE_DIR", str(tmp_path / "state"))
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "account"))
     monkeypatch.chdir(tmp_path / "work")

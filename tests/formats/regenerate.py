@@ -18,7 +18,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "tools"))
 
-from releases import COMMITS, ROOT, extract, unpack  # noqa: E402
+from releases import COMMITS, ROOT, unpack  # noqa: E402
 from stored_formats import VERSIONS, WRITTEN_IN  # noqa: E402
 
 NEUTRAL_HOST = 'import socket\nsocket.gethostname = lambda: "plant-server"\n'
@@ -35,7 +35,7 @@ def write(number: int, base: Path, steps: list[str]) -> None:
     (base / "work").mkdir()
     if steps:
         with tarfile.open(HERE / f"fixtures/format-{number}.tar.xz") as archive:
-            extract(archive, base)
+            archive.extractall(base)
     environment = {
         "PATH": os.environ["PATH"],
         "PYTHONPATH": path,

@@ -15,7 +15,7 @@ from vgd_kernel._source_version import source_version
 from vgd_kernel.services.guide import guide_files
 
 EDGE = {
-    *("pydantic", "msgspec", "jsonatapy", "mini-racer", "cronsim", "tzdata"),
+    *("pydantic", "msgspec", "mini-racer", "cronsim", "tzdata"),
     *("psutil", "selectolax"),
 }
 """What a process that only runs flows needs; all of it is in pyproject's dependencies."""

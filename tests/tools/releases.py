@@ -22,12 +22,6 @@ BASELINES = {"0.3.0.dev1": "abb2e909", "0.3.0.dev2": "23c8213c", "0.3.0.dev3": "
 COMMITS = RELEASES | SNAPSHOTS | BASELINES
 
 
-def extract(archive: tarfile.TarFile, folder: Path) -> None:
-    """Extract an archive of this project; Python has extraction filters only since 3.11.4."""
-    archive.extraction_filter = getattr(tarfile, "data_filter", None)
-    archive.extractall(folder)
-
-
 def unpack(release: str, folder: Path) -> str:
     """Unpack a release or snapshot; return the PYTHONPATH under which it replaces today's code."""
     parts = ("vgd_kernel", "server_ext/vgd_server", "pyproject.toml")
@@ -37,7 +31,7 @@ def unpack(release: str, folder: Path) -> str:
     )
     assert done.returncode == 0, f"Run `git fetch --unshallow` first: {done.stderr.decode()}"
     with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
-        extract(archive, folder)
+        archive.extractall(folder)
     groups = tomllib.loads((folder / "pyproject.toml").read_text())["project"]["entry-points"]
     metadata = folder / f"visualgriddev-{release}.dist-info"
     metadata.mkdir()

@@ -18,7 +18,6 @@ from types import FunctionType, ModuleType
 
 from vgd_kernel.system import patches
 from vgd_kernel.system.host import started_at_s
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 
 def stamp_of(file: Path) -> tuple[int, int] | None:
@@ -252,7 +251,7 @@ def _with_importers(files: Mapping[str, Path], edited: Sequence[Path]) -> list[s
 def _imports_of(file: Path) -> Iterator[str]:
     """Yield the top-level modules that a file imports by a fixed name."""
     try:
-        tree = parse_python(file.read_bytes())
+        tree = ast.parse(file.read_bytes())
     except OSError, SyntaxError, ValueError:  # not source, or edited and so stale anyway
         return
     for node in ast.walk(tree):

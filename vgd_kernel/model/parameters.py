@@ -10,7 +10,6 @@ from keyword import iskeyword
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 TYPES: dict[str, type] = {
     "bool": bool, "int": int, "float": float, "str": str, "list": list, "dict": dict,
@@ -90,7 +89,7 @@ def _literal(text: str) -> Any:
     """Parse a Python list or dict literal; return any other string unchanged."""
     try:
         if text.strip()[:1] in ("[", "{"):
-            value = ast.literal_eval(parse_python(text.strip(), mode="eval"))
+            value = ast.literal_eval(ast.parse(text.strip(), mode="eval"))
             return json.loads(json.dumps(value, allow_nan=False))
     except ValueError, TypeError, SyntaxError, MemoryError, RecursionError:
         pass  # no such thing: a text

@@ -29,7 +29,6 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.notebook.dependencies import Dependencies, used_by
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
@@ -87,7 +86,7 @@ def read_functions(source: str, notebook: Mapping[str, Any] | None = None) -> li
         FunctionCodeError: A function uses a value that cannot be written as code.
     """
     try:
-        body = parse_python(source).body
+        body = ast.parse(source).body
     except SyntaxError as error:
         raise FlowSyntaxError(
             f"Syntax error on line {error.lineno} of the cell: {error.msg}. Fix the line."

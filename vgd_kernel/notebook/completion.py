@@ -24,7 +24,6 @@ from vgd_kernel.notebook.node_methods import described, method_names, signature_
 from vgd_kernel.notebook.node_ref import Gathered, NodeRef
 from vgd_kernel.toolkit.builder.messages import MessageExpression, Property
 from vgd_kernel.toolkit.builder.names import FLOW_ATTRIBUTES, NODE_ATTRIBUTES
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 CALLEE = re.compile(r"([\w.]+(?:\[(?:\"[^\"]*\"|'[^']*')\])?)\s*\.\s*(\w+)\s*$|(\w+)\s*$")
 """An object (a name, with or without ``["key"]``) with its method, or a function."""
@@ -68,7 +67,7 @@ class OpenCall:
     def first(self) -> str:
         """The first argument if it is a string literal, otherwise empty."""
         try:
-            value = ast.literal_eval(parse_python(self.arguments[0].strip(), mode="eval"))
+            value = ast.literal_eval(ast.parse(self.arguments[0].strip(), mode="eval"))
         except IndexError, SyntaxError, ValueError:
             return ""
         return value if isinstance(value, str) else ""
@@ -362,7 +361,7 @@ def receiver_before(source: str, names: Mapping[str, Any]) -> Receiver | None:
     """
     start = _expression_start(source)
     try:
-        expression = parse_python(f"({source[start:]}\n)", mode="eval").body
+        expression = ast.parse(f"({source[start:]}\n)", mode="eval").body
     except SyntaxError:
         return None
     return _receiver(expression, source[:start], names)
@@ -373,7 +372,7 @@ def expression_method(source: str) -> Any:
     from vgd_kernel.notebook.cells.argument_values import EVALUATION_ERRORS, Values
 
     try:
-        code = parse_python(f"({source[_expression_start(source) :]}\n)", mode="eval").body
+        code = ast.parse(f"({source[_expression_start(source) :]}\n)", mode="eval").body
         method = Values({}).of(code) if isinstance(code, ast.Attribute) else None
     except (SyntaxError, *EVALUATION_ERRORS):
         return None
@@ -425,7 +424,7 @@ def _assigned(name: str, above: str, names: Mapping[str, Any]) -> Receiver | Non
         lines = above[match.end() :].split("\n")
         for count in range(1, len(lines) + 1):
             try:
-                code = parse_python("\n".join(lines[:count]).strip(), mode="eval").body
+                code = ast.parse("\n".join(lines[:count]).strip(), mode="eval").body
             except SyntaxError:
                 continue
             inferred, live = (

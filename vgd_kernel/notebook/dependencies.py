@@ -32,7 +32,6 @@ from typing import Any, get_origin
 from vgd_kernel.engine.shared_modules import replaced_modules
 from vgd_kernel.model.errors import FunctionCodeError, Problem
 from vgd_kernel.toolkit.python.cell_names import changes, names_of, queried_by
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 NODE_NAMES = frozenset({"node", "context", "flow", "global_", "env", "state", "display"})
 """Names that the code of a ``python`` node sees besides Python's own."""
@@ -50,7 +49,7 @@ def with_live_defaults(source: str, function: FunctionType) -> str:
     Raises:
         ValueError: That value has no literal form. The message is the parameter's name.
     """
-    arguments = getattr(parse_python(source).body[0], "args", None)
+    arguments = getattr(ast.parse(source).body[0], "args", None)
     if arguments is None:
         return source
     positional = [*arguments.posonlyargs, *arguments.args][::-1]
@@ -98,7 +97,7 @@ def _class_assignments(definition: ast.ClassDef) -> dict[str, ast.expr | None]:
 
 def later_assignments(source: str, value: Any) -> Iterator[tuple[str, Any]]:
     """Yield the literal attributes that were set or changed after a definition, with values."""
-    definition = parse_python(source).body[0]
+    definition = ast.parse(source).body[0]
     if type(value) not in (type, FunctionType):
         return
     written = _class_assignments(definition) if isinstance(definition, ast.ClassDef) else {}
@@ -289,7 +288,7 @@ class Dependencies:
 
 def _renamed(source: str, value: Any, name: str) -> str:
     """Return the source of a function so that it defines the variable that holds the function."""
-    definition = parse_python(source).body[0]
+    definition = ast.parse(source).body[0]
     if not isinstance(definition, ast.FunctionDef | ast.AsyncFunctionDef):
         return source
     if definition.name == name:
@@ -326,7 +325,7 @@ def _alias_source(name: str, value: Any, namespace: Mapping[str, Any]) -> str:
     cells = namespace.get("_ih") or ["".join(linecache.getlines(namespace.get("__file__") or ""))]
     for cell in reversed(cells):
         with suppress(SyntaxError):  # it did not run
-            for statement in reversed(parse_python(cell).body):
+            for statement in reversed(ast.parse(cell).body):
                 match statement:
                     case ast.Assign([ast.Name(target)], code) | ast.AnnAssign(
                         ast.Name(target), _, ast.expr() as code
@@ -341,7 +340,7 @@ def _submodules_used(source: str, values: Mapping[str, Any], free: Container[str
     ``import urllib.request`` binds only ``urllib``, and importing that does not load the submodule.
     """
     used = set()
-    for attribute in ast.walk(parse_python(source)):
+    for attribute in ast.walk(ast.parse(source)):
         if isinstance(attribute, ast.Attribute):
             dotted = ast.unparse(attribute)
             top = dotted.partition(".")[0]
@@ -419,7 +418,7 @@ def _lambda_as_def(function: FunctionType) -> str | None:
     """Return a lambda as a ``def``; None if it is not found in its source file."""
     code = function.__code__
     try:
-        tree = parse_python("".join(inspect.findsource(function)[0]))
+        tree = ast.parse("".join(inspect.findsource(function)[0]))
     except OSError, SyntaxError:
         return None
     spans = [((a, x), (b, y)) for a, b, x, y in code.co_positions() if x or y]
@@ -457,7 +456,7 @@ def _source_around_methods(cls: type) -> str | None:
         code = method.__code__
         lines = linecache.getlines(code.co_filename)
         with suppress(SyntaxError):  # the file is being edited
-            for node in ast.walk(parse_python("".join(lines))):
+            for node in ast.walk(ast.parse("".join(lines))):
                 if not isinstance(node, ast.ClassDef) or node.name != cls.__name__:
                     continue
                 if node.lineno <= code.co_firstlineno <= (node.end_lineno or 0):
@@ -482,7 +481,7 @@ def source_of(value: Any) -> str | None:
         text = "".join(linecache.getlines(file))
         if f"class {value.__name__}" not in text:
             continue
-        for statement in parse_python(text).body:
+        for statement in ast.parse(text).body:
             if isinstance(statement, ast.ClassDef) and statement.name == value.__name__:
                 first = min([statement.lineno, *(each.lineno for each in statement.decorator_list)])
                 return "\n".join(text.splitlines()[first - 1 : statement.end_lineno])

@@ -25,7 +25,7 @@ _NOWHERE = "/proc"
 def _unshare() -> Callable[[int], int] | None:
     if sys.platform != "linux":
         return None
-    import ctypes  # os.unshare needs Python 3.12
+    import ctypes
 
     try:
         unshare = ctypes.PyDLL(None).unshare  # keeps the GIL, which is slow to get back

@@ -15,7 +15,6 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine.state.change_tracker import STATES
 from vgd_kernel.engine.state.snapshot import HELD
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 if TYPE_CHECKING:
     from vgd_kernel.engine import Run
@@ -131,9 +130,9 @@ def _in_memory(plan: NodePlan, node: str) -> Iterator[str]:
 def _parsed(code: str) -> tuple[ast.Module, list[ast.stmt]]:
     """Return the syntax tree, and its top-level statements if the code defines ``handle``."""
     try:
-        tree = parse_python(code)
+        tree = ast.parse(code)
     except SyntaxError, ValueError:  # the node does not run
-        tree = parse_python("")
+        tree = ast.parse("")
     is_module = any(getattr(each, "name", "") == "handle" for each in tree.body)
     return tree, tree.body if is_module else []
 

@@ -12,7 +12,6 @@ from vgd_kernel.features.serving.errors import brief
 from vgd_kernel.features.serving.rows import Outputs, Rows, plain
 from vgd_kernel.features.serving.versions import Recipe, Signature
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 _FILE = "<model>"
 
@@ -54,7 +53,7 @@ def check_function(content: bytes, function: str) -> None:
         FlowError: It is not valid Python, or lacks the function.
     """
     try:
-        statements = parse_python(content).body
+        statements = ast.parse(content).body
     except (SyntaxError, ValueError, RecursionError) as error:
         raise FlowError(f"The file is not valid Python: {brief(error)}.") from None
     names = [each.name for each in statements if isinstance(each, ast.FunctionDef)]

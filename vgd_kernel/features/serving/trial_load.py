@@ -21,7 +21,6 @@ from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.versions import Version
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.system import process
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 TIMEOUT_S = 300.0
 """Long enough to import a large framework and read a 2 GiB file on a busy machine."""
@@ -87,7 +86,7 @@ def warn_not_portable(version: Version, reason: str) -> None:
 def _imports_of(content: bytes) -> set[str]:
     """Return the packages that a Python file always imports."""
     modules = []
-    for statement in parse_python(content).body:
+    for statement in ast.parse(content).body:
         if isinstance(statement, ast.Import):
             modules += [alias.name for alias in statement.names]
         elif isinstance(statement, ast.ImportFrom) and statement.module:

@@ -24,7 +24,6 @@ from vgd_kernel.nodes.function._python_display import display_of
 from vgd_kernel.toolkit.llm.tool_functions import answering_calls
 from vgd_kernel.toolkit.python.code_analysis import python_paths
 from vgd_kernel.toolkit.python.results import emit_result, is_message_list
-from vgd_kernel.toolkit.python.syntax import parse_python
 from vgd_kernel.toolkit.python.table_functions import HANDLE, handle_of, raise_if_table_was_expected
 from vgd_kernel.toolkit.runtime.context_stores import REPLICATED, AllCommitted, is_large_in_engine
 from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, folder_of
@@ -52,7 +51,7 @@ def compile_code(source: str, *, marks_lookups: bool = False) -> CodeType:
         ExpressionError: A syntax error; names the line.
     """
     try:
-        tree = parse_python(source, _FILE)
+        tree = ast.parse(source, _FILE)
         if handle_of(tree) is None:
             tree.body = [_function(tree.body)]
             ast.fix_missing_locations(tree)

@@ -322,7 +322,7 @@ async def gather(process: Process) -> tuple[bytes, bytes]:
         async with asyncio.TaskGroup() as group:
             group.create_task(read("stdout", process.stdout))
             group.create_task(read("stderr", process.stderr))
-    except ExceptionGroup as errors:  # before Python 3.11.4, except* wraps what it raises again
+    except ExceptionGroup as errors:
         raise errors.exceptions[0] from None
     return bytes(gathered["stdout"]), bytes(gathered["stderr"])
 

@@ -247,10 +247,7 @@ class Arguments:
                 pieces += [ast.Constant(text[at:start]), part]
                 at = occurrences[0].end()
             seen += value
-        try:
-            code = ast.unparse(ast.JoinedStr([*pieces, ast.Constant(text[at:])]))
-        except ValueError:  # before Python 3.12, not every f-string can be written
-            return ""
+        code = ast.unparse(ast.JoinedStr([*pieces, ast.Constant(text[at:])]))
         is_simple = code.count("'") == 2 and '"' not in code
         return code.replace("'", '"') if is_simple and self._text.plain(old)[-1] == '"' else code
 

@@ -24,7 +24,6 @@ from vgd_kernel.notebook.cells.recorder import Call, Data, fields_of
 from vgd_kernel.notebook.cells.replay import Replay, Step
 from vgd_kernel.notebook.cells.text import CellText, read_names
 from vgd_kernel.toolkit.builder.symbols import NodeId
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 _TAKE_FIELDS = ("add", "place", "configure", "set")
 NO_SETTINGS = frozenset({"id", "name", "wires", "x", "y", "z", "g"})
@@ -222,7 +221,7 @@ def _call_site(call: Call) -> ast.Call | None:
 @lru_cache(maxsize=64)
 def _calls_in(source: str) -> dict[tuple[int | None, int | None], ast.Call]:
     try:
-        calls = [each for each in ast.walk(parse_python(source)) if isinstance(each, ast.Call)]
+        calls = [each for each in ast.walk(ast.parse(source)) if isinstance(each, ast.Call)]
     except SyntaxError, ValueError:
         return {}
     return {(each.end_lineno, each.end_col_offset): each for each in calls}

@@ -30,7 +30,6 @@ from vgd_kernel.notebook.cells.recorder import Call, Execution
 from vgd_kernel.notebook.cells.text import CellText, Mark
 from vgd_kernel.notebook.node_ref import Gathered
 from vgd_kernel.toolkit.builder.symbols import NodeId, Symbol, literal
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 FUNCTIONS_MAGIC = "%%flow"
 
@@ -57,7 +56,7 @@ def read_cell(execution: Execution) -> CellText:
     statements = text.body
     if source.lstrip().startswith("%%"):  # the magic has run the rest as a cell
         source, statements = source.lstrip().partition("\n")[2], statements[1:]
-    ran = parse_python(TransformerManager().transform_cell(source)).body
+    ran = ast.parse(TransformerManager().transform_cell(source)).body
     if len(ran) != len(statements):
         raise SyntaxError("IPython ran other statements than the cell shows")
     calls: dict[int, list[Call]] = {}
@@ -187,7 +186,7 @@ def _record_values(
     elif not _gives(code, value, known):
         with suppress(SyntaxError, *EVALUATION_ERRORS):
             written = literal(value) if isinstance(value, Symbol | dict) else "_"
-            for part, other in operands(code, parse_python(written, mode="eval").body) or ():
+            for part, other in operands(code, ast.parse(written, mode="eval").body) or ():
                 _record_values(part, Values({}).of(other), known, marks)
         if not _gives(code, value, known):
             known[key_of(code)] = value

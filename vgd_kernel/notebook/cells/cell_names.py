@@ -11,7 +11,6 @@ from types import FunctionType
 from typing import Any
 
 from vgd_kernel.notebook.node_ref import Gathered, NodeRef
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 _MAX_ITEMS = 1000
 """A longer collection is data, and is not searched for nodes."""
@@ -53,7 +52,7 @@ def names_in(source: str) -> CellNames:
         source = source.lstrip().partition("\n")[2]
     try:
         with warnings.catch_warnings(action="ignore"):  # running the cell reports them
-            tree = parse_python(TransformerManager().transform_cell(source))
+            tree = ast.parse(TransformerManager().transform_cell(source))
     except SyntaxError, ValueError, RecursionError:
         return CellNames()
     inputs: set[str] = set()

@@ -15,7 +15,6 @@ from itertools import accumulate
 from typing import NamedTuple
 
 from vgd_kernel.notebook.cells.recorder import Call
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 Mark = Call | tuple[Call, ...]
 """The record of a call or ``>>``, or of all calls of a statement that is not interpreted."""
@@ -312,7 +311,7 @@ def _parse(source: str) -> tuple[list[ast.stmt], list[str]]:
     lines, magics = source.split("\n"), list[str]()
     while True:
         try:
-            return parse_python("\n".join(lines)).body, magics
+            return ast.parse("\n".join(lines)).body, magics
         except SyntaxError as error:
             at = (error.lineno or 0) - 1
             if not 0 <= at < len(lines) or (plain := _without_magic(lines[at])) == lines[at]:

@@ -32,7 +32,6 @@ from vgd_kernel.notebook.comms import is_control_message
 from vgd_kernel.notebook.front_ends import voila_notebook_name
 from vgd_kernel.notebook.server_execution import is_interactive
 from vgd_kernel.settings import whole_environment
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 _NAMES = ("PAPERMILL_INPUT_PATH", "__vsc_ipynb_file__")
 """Variables by which papermill (``--inject-input-path``) and VS Code name the notebook."""
@@ -181,7 +180,7 @@ def injected_values() -> list[str]:
     for source in _history():
         if source.startswith("# Parameters\n"):
             with suppress(SyntaxError):
-                nodes = ast.walk(parse_python(source))
+                nodes = ast.walk(ast.parse(source))
                 values += [str(node.value) for node in nodes if isinstance(node, ast.Constant)]
     return [value for value in values if value]
 

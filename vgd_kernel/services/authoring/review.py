@@ -16,7 +16,6 @@ from vgd_kernel.model.catalog.palette import describe
 from vgd_kernel.model.errors import Severity
 from vgd_kernel.model.node import DOCUMENT_FIELDS
 from vgd_kernel.model.registry import GROUP
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 KEYWORD = "vgd-nodes"
 """The keyword that identifies node packages in a package index."""
@@ -152,7 +151,7 @@ def _requirements(package: Distribution) -> set[str]:
 
 def _imports(source: bytes) -> set[str]:
     try:
-        nodes = list(ast.walk(parse_python(source)))
+        nodes = list(ast.walk(ast.parse(source)))
     except SyntaxError, ValueError:  # importing it reports that
         return set()
     modules = {each.name for node in nodes if isinstance(node, ast.Import) for each in node.names}

@@ -20,7 +20,6 @@ from vgd_kernel.toolkit.builder.names import (
 from vgd_kernel.toolkit.builder.parameters import items_of, map_items
 from vgd_kernel.toolkit.builder.signatures import Signature, signature_of, variant_for
 from vgd_kernel.toolkit.builder.symbols import NodeId
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 Built = Mapping[str, Mapping[str, Any]]
 """The entries that the preceding code has created, by ID."""
@@ -87,7 +86,7 @@ class Call:
 
 def imports_of(pieces: Sequence[str], known: Sequence[str] = ()) -> dict[str, str]:
     """Return the module of each name that generated arguments use."""
-    tree = parse_python(f"_({', '.join(pieces)})")
+    tree = ast.parse(f"_({', '.join(pieces)})")
     names = {node.id for node in ast.walk(tree) if isinstance(node, ast.Name)}
     return {
         name: "datetime" if name == "timedelta" else "vgd_kernel"

@@ -10,8 +10,6 @@ import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
-from vgd_kernel.toolkit.python.syntax import parse_python
-
 MAX_LINE = 100
 """The longest line that stays whole. It fits a notebook cell without scrolling."""
 
@@ -55,7 +53,7 @@ def _on_one_line(code: str) -> str | None:
 
 
 def _argument(code: str) -> _Part:
-    match parse_python(f"_({code})", mode="eval").body:
+    match ast.parse(f"_({code})", mode="eval").body:
         case ast.Call(args=[argument], keywords=[]) | ast.Call(args=[], keywords=[argument]):
             return argument
     raise ValueError("It is not one argument.")

@@ -20,7 +20,6 @@ from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import installed
 from vgd_kernel.toolkit.python.cell_names import CellNames, Definition, names_of
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 PARAMETERS = "parameters"
 BEGIN, END = "# %% ", "# %%"
@@ -154,11 +153,11 @@ def _clean(source: str, number: int) -> str:
         source = rest
     source = _TIMED.sub(r"\1", source)
     try:
-        parse_python(source)
+        ast.parse(source)
     except SyntaxError:
         source = "\n".join(line for line in source.split("\n") if not _DROPPED.match(line))
     try:
-        parse_python(source)
+        ast.parse(source)
     except SyntaxError as error:
         raise FlowSyntaxError(
             f"Syntax error in cell {number}, line {error.lineno}: {error.msg}. Fix the cell, or "
@@ -170,7 +169,7 @@ def _clean(source: str, number: int) -> str:
 def _environment(source: str) -> list[dict[str, Any]] | None:
     """Return a parameters cell as environment variables, or None if one is not a literal."""
     pairs = []
-    for statement in parse_python(source).body:
+    for statement in ast.parse(source).body:
         match statement:
             case ast.Assign(targets=[ast.Name(id=name)], value=given):
                 pass
@@ -245,7 +244,7 @@ def _entries(
         id = f"node-{number}"
         sources = sorted(set(unit.takes.values()))
         code = _code(unit, units, everything, joined=len(sources) > 1)
-        waits = any(isinstance(node, ast.Await) for node in ast.walk(parse_python(unit.source)))
+        waits = any(isinstance(node, ast.Await) for node in ast.walk(ast.parse(unit.source)))
         run_in = "loop" if waits or unit.name == PARAMETERS else "thread"
         node = {"id": id, "type": "python", "name": unit.name, "code": code, "run_in": run_in,
                 "wires": [[]]}  # fmt: skip
@@ -298,7 +297,7 @@ def _with_display(cell: str, drawing: str) -> str:
     """
     draws = drawing and re.search(rf"\b{drawing}\.", cell)
     drawn = [f"display({drawing})  # %%"] if draws else []
-    *before, last = parse_python(cell).body or [ast.Pass()]
+    *before, last = ast.parse(cell).body or [ast.Pass()]
     lines = cell.split("\n")
     if not isinstance(last, ast.Expr) or (before and before[-1].end_lineno == last.lineno):
         return "\n".join([*lines, *drawn])

@@ -1,11 +1,8 @@
 """Converts Python types to what a flow file stores: lists of choices, and JSON Schemas."""
 
-import operator
 from dataclasses import is_dataclass
 from enum import Enum
-from functools import reduce
-from types import UnionType
-from typing import Any, Literal, NotRequired, get_args, get_origin, get_type_hints
+from typing import Any, Literal, get_args, get_origin
 
 import typing_extensions
 from pydantic import BaseModel, PydanticUserError, TypeAdapter
@@ -44,23 +41,4 @@ def schema_of(kind: type) -> dict[str, Any]:
 
 
 def adapter_of(kind: type) -> TypeAdapter[Any]:
-    return TypeAdapter(_for_pydantic(kind))
-
-
-def _for_pydantic(kind: Any) -> Any:
-    """Replace each ``typing.TypedDict`` in a type, which pydantic refuses before Python 3.12."""
-    if typing_extensions.is_typeddict(kind):
-        hints = get_type_hints(kind, include_extras=True)
-        fields = {name: _for_pydantic(hint) for name, hint in hints.items()}
-        for name in kind.__optional_keys__:
-            fields[name] = NotRequired[fields[name]]
-        create: Any = typing_extensions.TypedDict
-        replacement = create(kind.__name__, fields)
-        replacement.__doc__ = kind.__doc__
-        return replacement
-    arguments = tuple(map(_for_pydantic, get_args(kind)))
-    if arguments == get_args(kind):
-        return kind
-    if isinstance(kind, UnionType):
-        return reduce(operator.or_, arguments)
-    return get_origin(kind)[arguments if len(arguments) > 1 else arguments[0]]
+    return TypeAdapter(kind)

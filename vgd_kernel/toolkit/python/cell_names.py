@@ -14,7 +14,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import field
 
 from vgd_kernel._dataclasses import dataclass
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 MUTATORS = frozenset({"shuffle", "heapify", "heappush", "heappop", "heapreplace", "insort"})
 """Standard library functions that mutate their arguments."""
@@ -73,7 +72,7 @@ def names_of(source: str, number: int, functions: Iterable[str] = ()) -> CellNam
     Raises:
         SyntaxError: The code is not valid Python.
     """
-    tree = parse_python(source)
+    tree = ast.parse(source)
     names = CellNames()
     lines = source.splitlines()
     for statement in tree.body:
@@ -88,7 +87,7 @@ def names_of(source: str, number: int, functions: Iterable[str] = ()) -> CellNam
 
 def queried_by(source: str) -> set[str]:
     """Return the outer names that code may use as ``@name`` in pandas' ``query`` or ``eval``."""
-    parts = list(ast.walk(parse_python(source))) if re.search(r"\.(query|eval)\(", source) else []
+    parts = list(ast.walk(ast.parse(source))) if re.search(r"\.(query|eval)\(", source) else []
     texts = [str(part.value) for part in parts if isinstance(part, ast.Constant)]
     text = " ".join(each for each in texts if not re.search(r"(?i)\b(select|set|into)\s", each))
     own = {part.arg for part in parts if isinstance(part, ast.arg)}
@@ -97,7 +96,7 @@ def queried_by(source: str) -> set[str]:
 
 def changes(sources: Iterable[str], name: str, value: object) -> bool:
     """Return whether code visibly changes a value, also through variables, arguments or results."""
-    statements = [each for source in sources for each in parse_python(source).body]
+    statements = [each for source in sources for each in ast.parse(source).body]
     parts = [part for each in statements for part in ast.walk(_with_own_locals(each))]
     is_container = isinstance(value, list | tuple | dict | set)
     items = gc.get_referents(value) if is_container else ()
@@ -188,7 +187,7 @@ def _bound(statement: ast.stmt) -> Iterator[str]:
 
 def _used(node: ast.AST) -> set[str]:
     """Return the free names of a statement or an expression."""
-    copy = parse_python(ast.unparse(node))
+    copy = ast.parse(ast.unparse(node))
     text = textwrap.indent(ast.unparse(_AsGenerators().visit(copy)), "    ")
     table = symtable.symtable(f"async def _():\n{text}", "cell", "exec").lookup("_").get_namespace()
     names = {symbol.get_name() for symbol in table.get_symbols() if symbol.is_referenced()}

@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from functools import lru_cache
 
 from vgd_kernel._dataclasses import dataclass
-from vgd_kernel.toolkit.python.syntax import parse_python
 from vgd_kernel.toolkit.runtime.folders import Access, Input
 
 _PATH = re.compile(r"(?!.*://)[^\0\n]{0,200}(?:\w/[^\0\n]{0,200}|\w\.[A-Za-z]\w{0,9})")
@@ -38,7 +37,7 @@ class PythonPaths:
 def python_paths(source: str) -> PythonPaths:
     """Return what a source mentions; nothing if it does not parse."""
     try:
-        nodes = list(ast.walk(parse_python(source)))
+        nodes = list(ast.walk(ast.parse(source)))
     except SyntaxError, ValueError:
         return PythonPaths()
     guarded = {inner for node in nodes if isinstance(node, ast.Try) for inner in ast.walk(node)}
@@ -146,7 +145,7 @@ def certain_imports(source: str) -> tuple[str, ...]:
     An import in a ``try``, ``if`` or ``with`` block, or after a possible ``return``, is optional.
     """
     try:
-        body = parse_python(source).body
+        body = ast.parse(source).body
     except SyntaxError, ValueError:
         return ()
     return tuple(name.partition(".")[0] for name in _leading_imports(body))

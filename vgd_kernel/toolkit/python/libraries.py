@@ -13,13 +13,13 @@ from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
 from threading import Event, Thread, current_thread, main_thread
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import REST_RUNS, NodeConfigError, Problem
 from vgd_kernel.toolkit.python.garbage import importing
 
 if TYPE_CHECKING:
-    from importlib.metadata import EntryPoint
+    from importlib.metadata import EntryPoint, EntryPoints
 
     from vgd_kernel.model.node import NodeSpec
 
@@ -41,10 +41,10 @@ def entry_points(group: str) -> list[EntryPoint]:
 
 
 @lru_cache(maxsize=1)
-def _entry_points(*_versions: object) -> Any:
+def _entry_points(*_versions: object) -> EntryPoints:
     from importlib.metadata import entry_points
 
-    return entry_points()  # its class depends on the version of Python
+    return entry_points()
 
 
 def is_image() -> bool:
@@ -67,7 +67,7 @@ def no_wheel_advice(*modules: str) -> str:
         if name in _WITHOUT_WHEEL and not _is_installed(name):
             return (
                 f"{name} has no wheel for Python 3.15 or later, so the extras omit it. "
-                "To use it, install VisualGridDev with Python 3.14 or earlier."
+                "To use it, install VisualGridDev with Python 3.14."
             )
     return ""
 

@@ -1,8 +1,7 @@
-r"""Compiles regular expressions that come from users, the same way on every Python.
+"""Compiles regular expressions that come from users.
 
-On Python 3.11.2, which Debian 12 ships, `re` mishandles possessive quantifiers and atomic
-groups. The product's own patterns therefore do without them: they write ``\w+(?!\w)`` to keep a
-word whole. A user's pattern may have them, and is then compiled with `regex`.
+A pattern with a possessive quantifier, an atomic group or a look-behind of variable length goes to
+`regex`. It accepts more syntax than `re`, on which stored patterns of these kinds may rely.
 """
 
 import re
@@ -16,7 +15,7 @@ _TOKEN = re.compile(
 
 
 def compile_pattern(pattern: str, flags: int = 0) -> re.Pattern[str]:
-    """Compile a pattern with `re`, or with `regex` if `re` cannot be relied on to match it.
+    """Compile a pattern with `re`, or with `regex` if it is of one of those kinds.
 
     >>> compile_pattern("(?:ab?c)*+").match("aca")[0]
     'ac'

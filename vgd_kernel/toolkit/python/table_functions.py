@@ -8,7 +8,6 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Protocol
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 if TYPE_CHECKING:
     from vgd_kernel.model.context import Context
@@ -49,7 +48,7 @@ def first_parameter(source: str) -> str | None:
     It is empty if there is none, and None if the code does not tell, as with ``*args``.
     """
     try:
-        handle = handle_of(parse_python(source))
+        handle = handle_of(ast.parse(source))
     except SyntaxError, ValueError:
         return None
     if handle is None or handle.args.posonlyargs:
@@ -69,7 +68,7 @@ def takes_table(source: str) -> bool:
     if "DataFrame" not in source:
         return False
     try:
-        tree = parse_python(source)
+        tree = ast.parse(source)
     except SyntaxError, ValueError:
         return False
     handle = handle_of(tree)

@@ -9,7 +9,6 @@ from typing import Any, Literal
 
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.message import Message
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 Language = Literal["python", "jsonata"]
 
@@ -34,7 +33,7 @@ def compile_expression(
     if language == "jsonata":
         return compile_jsonata(text)
     try:
-        tree = parse_python(text, f"<{role}>", mode="eval")
+        tree = ast.parse(text, f"<{role}>", mode="eval")
     except SyntaxError as error:
         raise ExpressionError(f"Invalid {role} {text!r}: {error.msg}; {_EXPECTED}") from None
     unknown = _free_names(tree) - {"msg"} - set(dir(builtins))

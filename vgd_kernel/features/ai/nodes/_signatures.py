@@ -12,7 +12,6 @@ from dataclasses import dataclass, field, replace
 from types import SimpleNamespace
 from typing import Any
 
-import typing_extensions
 from pydantic import PydanticUserError, TypeAdapter, ValidationError
 
 from vgd_kernel.model import Message, Node
@@ -25,7 +24,6 @@ from vgd_kernel.toolkit.llm.schemas import Property, object_schema
 from vgd_kernel.toolkit.llm.tool_functions import CALL, takes_arguments
 from vgd_kernel.toolkit.llm.tools import ArgumentError
 from vgd_kernel.toolkit.python.signatures import annotations_of, read_signature
-from vgd_kernel.toolkit.python.syntax import parse_python
 from vgd_kernel.toolkit.security.confinement import Policy
 
 _JSON_TYPES = ("string", "number", "boolean", "array", "object")
@@ -155,8 +153,8 @@ def _annotation(function: Callable[..., Any], parameter: str) -> Any:
 
 
 def _typed_dict(name: str, types: Mapping[str, Any], *, total: bool = True) -> Any:
-    """Return the kind of ``TypedDict`` that pydantic accepts before Python 3.12."""
-    make: Any = typing_extensions.TypedDict
+    """Return a ``TypedDict`` whose fields are known only at run time."""
+    make: Any = typing.TypedDict
     return make(name, dict(types), total=total)
 
 
@@ -173,7 +171,7 @@ def _of_code(code: str, name: str) -> Signature | None:
     A function node of a notebook is deployed in the second form.
     """
     try:
-        module = parse_python(textwrap.dedent(code))
+        module = ast.parse(textwrap.dedent(code))
     except SyntaxError:
         return None
     functions = {each.name: each for each in module.body if isinstance(each, _FUNCTIONS)}
@@ -240,7 +238,7 @@ def declared(node: Node | None, policy: Policy) -> Node | None:
     if not (policy.confined or raw["sandbox"]):
         return node
     try:
-        body = parse_python(textwrap.dedent(raw["code"])).body
+        body = ast.parse(textwrap.dedent(raw["code"])).body
     except SyntaxError:
         return None
     lines = [f"from typing import {', '.join(_TYPING)}"]

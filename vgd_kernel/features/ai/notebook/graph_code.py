@@ -26,7 +26,6 @@ from vgd_kernel.notebook.dependencies import (
     source_of,
 )
 from vgd_kernel.toolkit.python.cell_names import changes, names_of
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 _MAY_DIFFER = "In the node of %s, %s may differ from the notebook's: %s. Build it in a function."
 _MADE_AGAIN = "it is too large to copy, so the node reads its files and computes it again"
@@ -48,7 +47,7 @@ def is_graph_factory(value: object) -> bool:
     if not inspect.isfunction(value) or not (source := source_of(value)):
         return False
     parameters = inspect.signature(value).parameters.values()
-    body = [] if value.__name__ == "<lambda>" else vars(parse_python(source).body[0])["body"]
+    body = [] if value.__name__ == "<lambda>" else vars(ast.parse(source).body[0])["body"]
     own = "\n".join(ast.unparse(each) for each in body if not hasattr(each, "args"))
     return bool(
         all(each.name == "config" or each.default is not each.empty for each in parameters)
@@ -280,7 +279,7 @@ def _statements(namespace: Mapping[str, Any]) -> Iterator[tuple[ast.stmt, str]]:
         if failed := re.findall(frames, str(errors.get(number))):
             last = max(map(int, failed)) - 1
         with suppress(SyntaxError):  # it did not run
-            for statement in parse_python(cell).body:
+            for statement in ast.parse(cell).body:
                 end = (statement.end_lineno or 0) + (not failed and hasattr(statement, "body"))
                 if last is None or end <= last:
                     first = getattr(statement, "decorator_list", [])

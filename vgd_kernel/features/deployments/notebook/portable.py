@@ -26,7 +26,6 @@ from vgd_kernel.notebook.dependencies import (
     refused,
     whole_source_of,
 )
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 
 def portable(
@@ -96,7 +95,7 @@ def _code(
     source = whole_source_of(function, name)
     if source is None:
         raise refused(name, "has no source code available", "one", "Define it in a cell.")
-    definition = parse_python(source).body[0]
+    definition = ast.parse(source).body[0]
     wrappers = getattr(definition, "decorator_list", []) if hasattr(function, "__wrapped__") else []
     first = next((each for each in wrappers if "node" not in ast.unparse(each)), definition)
     source = "\n".join(source.splitlines()[first.lineno - 1 :])  # without `@flow.node`

@@ -11,7 +11,6 @@ from typing import Any
 
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model.parameters import TYPES, Parameter
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 TAG = "parameters"
 """Tag of the cell that papermill takes for the parameters."""
@@ -115,7 +114,7 @@ def untagged_warning(notebook: Path, names: Sequence[str]) -> str:
 def _parse(source: str) -> dict[str, Parameter]:
     source = _MAGIC.sub("", source)
     try:
-        tree = parse_python(source)
+        tree = ast.parse(source)
     except SyntaxError:
         return {}
     parameters: dict[str, Parameter] = {}
@@ -221,7 +220,7 @@ def _kind_of_union(parts: list[ast.expr]) -> tuple[str, bool]:
 
 def _kind_of_text(text: str) -> tuple[str, bool]:
     try:
-        return _kind(parse_python(text, mode="eval").body)
+        return _kind(ast.parse(text, mode="eval").body)
     except SyntaxError:
         return "", True
 

@@ -55,8 +55,8 @@ def unpack(folder: Path) -> None:
     shutil.rmtree(incoming, ignore_errors=True)
     incoming.mkdir()
     with tarfile.open(fileobj=sys.stdin.buffer, mode="r|") as archive:
-        archive.extraction_filter = getattr(tarfile, "tar_filter", None)  # since Python 3.11.4
-        archive.extractall(incoming)  # noqa: S202 - this pod can write only to the flow's volume
+        # this pod can write only to the flow's volume
+        archive.extractall(incoming, filter="tar")
     for outboxes in list(incoming.glob("**/edge/outbox/")):
         (outboxes / ".one-replica").touch()  # see `edge.files.ONE_REPLICA`
     reserved = (INCOMING, REPLACED, "lost+found")

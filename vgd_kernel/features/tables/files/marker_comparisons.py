@@ -20,7 +20,6 @@ from vgd_kernel.model import Node
 from vgd_kernel.model.catalog.traits import declares
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 _MARKERS = ("NA", "NULL")
 """The reader's ``TEXT_MARKERS``, whose module needs pandas."""
@@ -170,7 +169,7 @@ def _in_python(code: str, text: str) -> Iterator[set[str]]:
     """Yield all words of each comparison, because a column can be a key, attribute or name."""
     if text not in code:
         return
-    nodes = list(ast.walk(parse_python(code)))
+    nodes = list(ast.walk(ast.parse(code)))
     variables = {
         ast.unparse(node.targets[0])
         for node in nodes

@@ -50,7 +50,6 @@ from vgd_kernel.features.tables.steps.interpreter import evaluate
 from vgd_kernel.features.tables.steps.table import literal
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.fields import Text, has_environment, tolerant
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 _MAX_CODE_LENGTH = 50_000
 """Some functions write an argument twice, so that nesting them doubles the code each time."""
@@ -173,7 +172,7 @@ def _is_too_complex(code: str) -> bool:
     if len(code) > _MAX_CODE_LENGTH:
         return True
     try:
-        parse_python("(" * _SPARE_NESTING + code + ")" * _SPARE_NESTING, mode="eval")
+        ast.parse("(" * _SPARE_NESTING + code + ")" * _SPARE_NESTING, mode="eval")
     except SyntaxError, RecursionError, MemoryError:  # the last is the parser's stack overflow
         return True
     return False

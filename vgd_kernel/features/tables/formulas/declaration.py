@@ -14,7 +14,6 @@ from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.features.tables.formulas.parser import COLUMNS_HELP, Span, Syntax
 from vgd_kernel.features.tables.formulas.values import Scope, Value, constant
 from vgd_kernel.features.tables.steps.table import Kind, literal
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 IN_BATCHES = None
 """In place of a polars form: the code is row-wise, and pandas runs it on each batch of rows."""
@@ -105,7 +104,7 @@ class Function:
 
 @cache
 def _parsed(signature: str) -> inspect.Signature:
-    module: Any = parse_python(f"def _{signature[signature.index('(') :]}: ...")
+    module: Any = ast.parse(f"def _{signature[signature.index('(') :]}: ...")
     declared: ast.arguments = module.body[0].args
 
     def parameter(node: ast.arg, kind: Any, default: ast.expr | None = None) -> Parameter:

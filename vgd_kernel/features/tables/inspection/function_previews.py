@@ -19,7 +19,6 @@ from vgd_kernel.model.errors import MessageError
 from vgd_kernel.nodes.function._python_trial import try_table_function
 from vgd_kernel.services.confinement.service import TABLES
 from vgd_kernel.toolkit.python.environment import declarations
-from vgd_kernel.toolkit.python.syntax import parse_python
 from vgd_kernel.toolkit.python.table_functions import TableCall
 from vgd_kernel.toolkit.security.confinement import CodeError, Policy, SandboxError, Sandboxes
 
@@ -71,7 +70,7 @@ def _named_variables(
     code: str, node: NodePlan, plan: Plan, *, hides_process: bool
 ) -> dict[str, Any]:
     """Return the values of the environment variables whose names are strings in the code."""
-    constants = (each for each in ast.walk(parse_python(code)) if isinstance(each, ast.Constant))
+    constants = (each for each in ast.walk(ast.parse(code)) if isinstance(each, ast.Constant))
     variables = {}
     for name in {each.value for each in constants if isinstance(each.value, str)}:
         value = plan.environment.get(node.entry, name)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import asyncio
 import json
 from collections.abc import Sequence
@@ -26,7 +27,6 @@ from vgd_kernel.model.message import SENDER
 from vgd_kernel.model.node import FiresOn, hidden_field
 from vgd_kernel.nodes.function._python_node import PythonCodeNode
 from vgd_kernel.nodes.function._python_work import bound_to_loop
-from vgd_kernel.toolkit.python.syntax import parse_python
 from vgd_kernel.toolkit.python.table_functions import TableCall, first_parameter, handle_of
 from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.security.confinement import sandbox_field
@@ -246,7 +246,7 @@ def _check_function(code: str) -> None:
             f"The code uses {name}, which is not available because pipe runs in a thread. Remove "
             "it, or use a python node."
         )
-    if handle_of(parse_python(code)) is None:
+    if handle_of(ast.parse(code)) is None:
         raise ExpressionError(
             "The code does not define handle. Write `def handle(df):` and return a DataFrame."
         )

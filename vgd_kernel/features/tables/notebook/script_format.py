@@ -10,8 +10,6 @@ import ast
 from collections.abc import Iterable, Set
 from graphlib import TopologicalSorter
 
-from vgd_kernel.toolkit.python.syntax import parse_python
-
 _LINE = 88
 _STEP = "    "
 _GUARD = 'raise NotImplementedError(f"Export the flow again to use {function!r}.")'
@@ -21,7 +19,7 @@ def wrapped(line: str, indent: str) -> str:
     """Indent a statement, wrapping a long assignment much as the usual formatters do."""
     if len(indent + line) > _LINE and "\n" not in line and not line.startswith(" "):
         try:
-            (statement,) = parse_python(line).body
+            (statement,) = ast.parse(line).body
         except SyntaxError, ValueError:  # the first line of a block
             return indent + line
         if isinstance(statement, ast.Assign):
@@ -107,7 +105,7 @@ def helper_definitions(
     texts = sorted(statement.strip() for statement in statements if not is_import(statement))
     defined = {_defined_name(text): text for text in texts}
     if is_specialized:
-        nodes = ast.walk(parse_python(body))
+        nodes = ast.walk(ast.parse(body))
         literals = {node.value for node in nodes if isinstance(node, ast.Constant)}
         defined = {name: _specialized(text, literals) for name, text in defined.items()}
     # Helpers call each other, so the script needs all that the body reaches.
@@ -130,13 +128,13 @@ def _defined_name(statement: str) -> str:
 
 def names_in(code: str) -> set[str]:
     """Return the variables that code mentions."""
-    return {each.id for each in ast.walk(parse_python(code)) if isinstance(each, ast.Name)}
+    return {each.id for each in ast.walk(ast.parse(code)) if isinstance(each, ast.Name)}
 
 
 def _specialized(helper: str, literals: Set[object]) -> str:
     """Make each branch ``if function == "rank"`` raise if the script never names that function."""
     lines = helper.split("\n")
-    for branch in ast.walk(parse_python(helper)):
+    for branch in ast.walk(ast.parse(helper)):
         if isinstance(branch, ast.If) and _is_never_true(branch.test, literals):
             first, last = branch.body[0], branch.body[-1]
             if not isinstance(first, ast.Raise):

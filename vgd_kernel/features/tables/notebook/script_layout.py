@@ -20,7 +20,6 @@ from vgd_kernel.features.tables.notebook.script_format import (
     wrapped,
 )
 from vgd_kernel.features.tables.steps.table import literal
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 _PIPELINE = "_pipeline"
 """No table has this name, and ``from script import *`` replaces no function of its caller."""
@@ -105,14 +104,14 @@ def _is_equivalent(function: str, body: str) -> bool:
         compile(function, "<script>", "exec")
     except SyntaxError:
         return False
-    (definition,) = parse_python(function).body
+    (definition,) = ast.parse(function).body
     assert isinstance(definition, ast.FunctionDef)
     inside = [ast.dump(node) for node in definition.body if not isinstance(node, ast.Global)]
-    return inside == [ast.dump(node) for node in parse_python(body).body]
+    return inside == [ast.dump(node) for node in ast.parse(body).body]
 
 
 def _imported_names(statement: str) -> set[str]:
-    aliases = (node for node in ast.walk(parse_python(statement)) if isinstance(node, ast.alias))
+    aliases = (node for node in ast.walk(ast.parse(statement)) if isinstance(node, ast.alias))
     return {alias.asname or alias.name.partition(".")[0] for alias in aliases}
 
 

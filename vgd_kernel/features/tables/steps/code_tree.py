@@ -6,13 +6,11 @@ import ast
 from collections.abc import Sequence
 from functools import lru_cache
 
-from vgd_kernel.toolkit.python.syntax import parse_python
-
 
 @lru_cache(maxsize=512)
 def tree_of(code: str) -> ast.expr:
     """Return the syntax tree of an expression. It is shared, so callers must not change it."""
-    return parse_python(code, mode="eval").body
+    return ast.parse(code, mode="eval").body
 
 
 def columns_in(code: str) -> list[str]:

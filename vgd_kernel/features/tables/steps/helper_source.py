@@ -10,7 +10,6 @@ from types import ModuleType
 from typing import NamedTuple
 
 from vgd_kernel.model.document.wiring import reachable
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 
 class _Statement(NamedTuple):
@@ -23,7 +22,7 @@ def definitions(lines: Sequence[str], *modules: ModuleType) -> list[str]:
     known: dict[str, _Statement] = {}
     for module in modules:
         known |= _statements(module)
-    nodes = list(ast.walk(parse_python("\n".join(lines))))
+    nodes = list(ast.walk(ast.parse("\n".join(lines))))
     calls = [node.func for node in nodes if isinstance(node, ast.Call)]
     calls += [node.value for node in nodes if isinstance(node, ast.keyword)]  # passed functions
     called = (call.id for call in calls if isinstance(call, ast.Name))
@@ -38,7 +37,7 @@ def _statements(module: ModuleType) -> dict[str, _Statement]:
     statements: dict[str, _Statement] = {}
     source = inspect.getsource(module)
     lines = source.split("\n")
-    for node in parse_python(source).body:
+    for node in ast.parse(source).body:
         match node:
             case ast.ImportFrom(module=str(origin)) if origin.startswith("vgd_kernel."):
                 continue  # another of the modules defines it

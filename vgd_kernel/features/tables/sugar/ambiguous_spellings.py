@@ -18,7 +18,6 @@ from vgd_kernel.features.tables.sugar.formulas import read_formula, respelled
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.toolkit.builder.parameters import Fields
 from vgd_kernel.toolkit.builder.symbols import Symbol, literal
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 WINDOW_RANKS = ("rank", "dense rank", "row number")
 """The functions of *window* whose names do not say that the largest value comes first."""
@@ -56,7 +55,7 @@ def _in_value(value: Any) -> Iterator[str]:
 
 
 def _in_code(code: str) -> Iterator[str]:
-    for node in ast.walk(parse_python(code)):
+    for node in ast.walk(ast.parse(code)):
         match node:
             case ast.Call(ast.Attribute(_, "rank"), _, keywords):
                 if all(each.arg != "descending" for each in keywords):

@@ -33,7 +33,6 @@ from vgd_kernel.nodes.function._javascript.operators import (
     Callee,
 )
 from vgd_kernel.toolkit.js.values import whole
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 Body = Callable[[Message], Any]
 
@@ -285,7 +284,7 @@ class _Translator:
         code = self._expression().code
         if code in ("msg", "None"):
             return code
-        is_new = parse_python(code, mode="eval").body.__class__ is ast.Dict
+        is_new = ast.parse(code, mode="eval").body.__class__ is ast.Dict
         self._returns_new = self._returns_new and is_new
         return f"returned({code})"
 

@@ -54,7 +54,6 @@ from vgd_kernel.features.tables.steps.code_tree import callee, columns_in
 from vgd_kernel.features.tables.steps.interpreter import evaluate
 from vgd_kernel.features.tables.steps.reads import CLOCK_WORD
 from vgd_kernel.features.tables.steps.table import kind_of
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 OVERFLOW = "Its integers may not fit in 64 bits."
 LARGEST = 9.2e18
@@ -118,7 +117,7 @@ class Translator:
 
     def parse(self, code: str) -> Term:
         """Return the translation of code; see `term`."""
-        return self.term(parse_python(code, mode="eval").body)
+        return self.term(ast.parse(code, mode="eval").body)
 
     def term(self, node: ast.expr) -> Term:
         """Return the translation of code.

@@ -40,7 +40,6 @@ from vgd_kernel.features.tables.steps.columns import declared_order
 from vgd_kernel.features.tables.steps.joins import MAX_ROWS
 from vgd_kernel.features.tables.steps.step import TableStep
 from vgd_kernel.features.tables.steps.table import Table, kind_of
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 _KEYLESS = f"{HIDDEN}keyless"
 _LOCAL_TIMES = pl.Date(), pl.Datetime("ms"), pl.Datetime("us")
@@ -150,7 +149,7 @@ def lower_join(step: JoinTables, left: Query, right: Query) -> Query:
     ]
     # The options are read from the step's pandas code, so that both executors choose the same keys
     # and column names.
-    match parse_python(step.allowing_unmatched().statements(tables, "first").lines[-1]).body:
+    match ast.parse(step.allowing_unmatched().statements(tables, "first").lines[-1]).body:
         case [ast.Assign(value=ast.Call(ast.Name("join_rows"), [_, second], keywords))]:
             options = {str(each.arg): ast.literal_eval(each.value) for each in keywords}
             probes = left.sample, Translator(right.sample).value(second)

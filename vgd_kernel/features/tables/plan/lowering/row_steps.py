@@ -35,7 +35,6 @@ from vgd_kernel.features.tables.steps.file_rows import current_jumps, numbered_b
 from vgd_kernel.features.tables.steps.interpreter import evaluate
 from vgd_kernel.features.tables.steps.step import TableStep
 from vgd_kernel.features.tables.steps.table import RowTest, Table
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 
 def lower_code(step: TableStep, source: Query, *, result: pd.DataFrame | None = None) -> Query:
@@ -142,7 +141,7 @@ def _lacks_stray_words(name: str) -> Check:
 
 def translate(code: str, source: Query, probe: pd.DataFrame) -> Query:
     """Return the query for a pandas expression that makes a table of a table."""
-    return _table(parse_python(code, mode="eval").body, source, probe)
+    return _table(ast.parse(code, mode="eval").body, source, probe)
 
 
 def _table(node: ast.expr, source: Query, probe: pd.DataFrame) -> Query:

@@ -17,7 +17,6 @@ from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.features.tables.plan.lowering.dtypes import column_type, is_text_list
 from vgd_kernel.features.tables.plan.lowering.floats import divide
 from vgd_kernel.features.tables.plan.lowering.query import NotLowered
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 OPERATORS: dict[type[ast.AST], Callable[[Any, Any], Any]] = {
     ast.Add: operator.add, ast.Sub: operator.sub, ast.Mult: operator.mul,
@@ -93,7 +92,7 @@ class Term:
 
 def operator_of(sign: str) -> Any:
     """Return the syntax node of an operator such as ``+`` or ``<=``."""
-    node: Any = parse_python(f"a {sign} b", mode="eval").body
+    node: Any = ast.parse(f"a {sign} b", mode="eval").body
     return node.ops[0] if isinstance(node, ast.Compare) else node.op
 
 

@@ -22,7 +22,6 @@ from vgd_kernel.features.tables.plan.lowering.row_steps import lower_code
 from vgd_kernel.features.tables.plan.lowering.terms import Term
 from vgd_kernel.features.tables.steps.code_tree import named_arguments
 from vgd_kernel.features.tables.steps.table import Table
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 _RANKS: dict[str, Any] = {
     "rank": "min",
@@ -72,7 +71,7 @@ def _lower_rows(step: Window, source: Query) -> Query:
             checks=checks,
         )
 
-    code = parse_python(lines[0], mode="eval").body
+    code = ast.parse(lines[0], mode="eval").body
     if not isinstance(code, ast.Call):
         size = step.size
         return query(lambda table: _top(table, by, list(keys), size))

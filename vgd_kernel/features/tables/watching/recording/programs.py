@@ -6,6 +6,7 @@ recording's ``error``. ``prepare`` is called with the recording before the code 
 
 from __future__ import annotations
 
+import ast
 import builtins
 import io
 import os
@@ -23,7 +24,6 @@ from vgd_kernel.features.tables.watching.recording.recorder import Recorder
 from vgd_kernel.features.tables.watching.recording.rewrite import Source
 from vgd_kernel.features.tables.watching.recording.values import is_a
 from vgd_kernel.features.tables.watching.steps import Recording
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 Prepare = Callable[[Recording], None]
 
@@ -60,7 +60,7 @@ def run_script(
 
 
 def _compile(recorder: Recorder, name: str, content: bytes, filename: str) -> Any:
-    tree = parse_python(content, filename)
+    tree = ast.parse(content, filename)
     with recorder.guard():
         text = decode_source(content)
         recorder.begin_cell(name, text)

@@ -17,7 +17,6 @@ from vgd_kernel.features.tables.watching.relations import (
 from vgd_kernel.features.tables.watching.relations.relation import Relation, UnknownRelationError
 from vgd_kernel.features.tables.watching.relations.request import Request
 from vgd_kernel.features.tables.watching.steps import Step
-from vgd_kernel.toolkit.python.syntax import parse_python
 
 Rule = Callable[[Request], Relation]
 
@@ -93,7 +92,7 @@ def calculates_across_rows(step: Step) -> bool:
     if step.operation.kind != "assignment":  # a link of a chain, which may span lines
         code = f"(_{code})" if code.startswith((".", "[")) else f"({code})"
     try:
-        tree = parse_python(code)
+        tree = ast.parse(code)
     except SyntaxError:
         return step.operation.name in _ACROSS_ROWS
     calls = (node for node in ast.walk(tree) if isinstance(node, ast.Call))
