@@ -15,7 +15,7 @@ from vgd_kernel.model.checks.ignored_fields import misspelled_fields
 from vgd_kernel.model.errors import NodeConfigError, UnknownNodeError
 from vgd_kernel.model.registry import entry_name, mention
 from vgd_kernel.notebook import node_methods
-from vgd_kernel.notebook.cells.recorder import MethodT, recorded
+from vgd_kernel.notebook.cells.recorder import recorded
 from vgd_kernel.notebook.dependencies import Dependencies, namespace_of, refused, whole_source_of
 from vgd_kernel.toolkit.builder.core_sugar import SUGAR
 from vgd_kernel.toolkit.builder.names import foreign_type_of_method
@@ -50,7 +50,7 @@ class _UnlessNodeType:
         return self.__func__.__get__(receiver, owner)
 
 
-def unless_node_type(method: MethodT) -> MethodT:
+def unless_node_type[MethodT: Callable[..., Any]](method: MethodT) -> MethodT:
     """Let a user's node type keep its method name, which a later release gave to a built-in one."""
     return cast("MethodT", _UnlessNodeType(method))
 

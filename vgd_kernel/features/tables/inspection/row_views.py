@@ -13,7 +13,7 @@ from vgd_kernel.features.tables.inspection.warned_rows import warned_rows
 from vgd_kernel.features.tables.lineage.links import Positions
 from vgd_kernel.features.tables.lineage.run_lineage import RunLineage
 from vgd_kernel.features.tables.lineage.source_rows import SourceRows, Trace
-from vgd_kernel.features.tables.lineage.tracing import Lineage, Output, T, upstream_first
+from vgd_kernel.features.tables.lineage.tracing import Lineage, Output, TracedTable, upstream_first
 from vgd_kernel.features.tables.steps.table import counted
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.inspection.table_view import TableView
@@ -41,7 +41,7 @@ class RowView:
     notes: Sequence[str] = ()
 
 
-def left_out_view(lineage: Lineage[T], kind: str) -> RowView:
+def left_out_view[T: TracedTable](lineage: Lineage[T], kind: str) -> RowView:
     """Return the rows that a step has dropped, or those of a join's side that have no match."""
     left_out = lineage.left_out(kind)
     count, label = len(left_out.positions), lineage.table.label
@@ -64,7 +64,7 @@ def warned_view(lineage: RunLineage, warning: str) -> RowView:
     return _rows_of(lineage, rows.table, rows.positions, summary, first_columns=rows.columns)
 
 
-def repeated_view(lineage: Lineage[T], trace: Trace, node: str) -> RowView:
+def repeated_view[T: TracedTable](lineage: Lineage[T], trace: Trace, node: str) -> RowView:
     """Return the rows of a join's second table whose key has made it repeat traced rows."""
     join = _tables_on_path(lineage, trace).get(node)
     repeats = None if join is None else lineage.repeats(join, trace.positions[node])
@@ -76,7 +76,7 @@ def repeated_view(lineage: Lineage[T], trace: Trace, node: str) -> RowView:
     return _rows_of(lineage, table, positions, summary, first_columns=keys)
 
 
-def traced_view(lineage: Lineage[T], trace: Trace, node: str) -> RowView:
+def traced_view[T: TracedTable](lineage: Lineage[T], trace: Trace, node: str) -> RowView:
     """Return the rows of a node that are behind a traced row."""
     if source := _sources(trace).get(node):
         return _source_view(source)
@@ -88,7 +88,7 @@ def traced_view(lineage: Lineage[T], trace: Trace, node: str) -> RowView:
     return _rows_of(lineage, table, positions, summary)
 
 
-def _rows_of(
+def _rows_of[T: TracedTable](
     lineage: Lineage[T],
     table: T,
     positions: Positions,
@@ -136,7 +136,7 @@ def _single_place(source: SourceRows) -> str | None:
     return f"{name}, sheet {sheet[0]}" if sheet else name
 
 
-def steps_of(lineage: Lineage[T], trace: Trace) -> list[dict[str, Any]]:
+def steps_of[T: TracedTable](lineage: Lineage[T], trace: Trace) -> list[dict[str, Any]]:
     """Return the path of a trace as JSON: its sources in their order, and then its steps."""
     sources, tables, counts = _sources(trace), _tables_on_path(lineage, trace), trace.counts
     steps: list[dict[str, Any]] = []
@@ -161,6 +161,6 @@ def _sources(trace: Trace) -> dict[str, SourceRows]:
     return {source.node: source for source in trace.sources}
 
 
-def _tables_on_path(lineage: Lineage[T], trace: Trace) -> dict[str, T]:
+def _tables_on_path[T: TracedTable](lineage: Lineage[T], trace: Trace) -> dict[str, T]:
     tables = upstream_first(lineage.table, lambda table: table.inputs)
     return {table.node: table for table in tables if table.node in trace.positions}
