@@ -19,7 +19,7 @@ CODE_BLOCK = re.compile(r"(^```.*?^```)", re.MULTILINE | re.DOTALL)
 
 FROM_A_CLONE = re.compile(r"<!-- from a clone -->.*?<!-- end -->", re.DOTALL)
 FROM_AN_INDEX = """\
-Install it into a virtual environment with Python 3.11+. You do not need Node.js.
+Install it into a virtual environment with Python 3.14+. You do not need Node.js.
 
 ```sh
 pip install "visualgriddev[guide]"

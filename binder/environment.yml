@@ -2,8 +2,8 @@ name: visualgriddev
 channels:
   - conda-forge
 dependencies:
-  - python=3.12
-  - nodejs=22
-  - jupyterlab>=4.6,<5
+  - python=3.14
+  - nodejs=26
+  - jupyterlab>=4.7,<5
   - ipykernel>=7.1,<8
   - pip

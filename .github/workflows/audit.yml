@@ -21,9 +21,9 @@ jobs:
       matrix:
         # pip-audit skips the pins whose markers name another system or version of Python.
         include:
-          - { os: ubuntu-latest, python: "3.11" }
-          - { os: windows-latest, python: "3.12" }
-          - { os: macos-latest, python: "3.14" }
+          - { os: ubuntu-latest, python: "3.14" }
+          - { os: windows-latest, python: "3.14" }
+          - { os: macos-latest, python: "3.15" }
     runs-on: ${{ matrix.os }}
     timeout-minutes: 15
     permissions:
@@ -57,7 +57,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v7
         with:
-          node-version: 20
+          node-version: 26
       # with the development dependencies, because the package bundles several of them
       - run: npm audit --package-lock-only
         working-directory: ${{ matrix.folder }}

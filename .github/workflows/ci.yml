@@ -43,7 +43,7 @@ jobs:
     container:
       # As root on Debian, the integration tests install the programs that conda-forge lacks.
       # Their sandboxes need namespaces.
-      image: python:3.11-bookworm
+      image: python:3.14-bookworm
       options: --init --privileged --shm-size 2g
     steps:
       - uses: actions/checkout@v7
@@ -52,7 +52,7 @@ jobs:
           fetch-depth: 0 # tests start workers of earlier releases
       - uses: actions/setup-node@v7
         with:
-          node-version: 20
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
@@ -78,7 +78,7 @@ jobs:
     permissions:
       contents: read
     container:
-      image: python:3.11-bookworm
+      image: python:3.14-bookworm
       options: --init --privileged --shm-size 2g
     steps:
       - uses: actions/checkout@v7
@@ -87,7 +87,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v7
         with:
-          node-version: 20
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
@@ -113,7 +113,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v7
         with:
-          python-version: "3.13"
+          python-version: "3.15"
       - uses: actions/download-artifact@v8
         with:
           name: package
@@ -136,10 +136,10 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v7
         with:
-          python-version: "3.11"
+          python-version: "3.14"
       - uses: actions/setup-node@v7
         with:
-          node-version: 20
+          node-version: 26
       - name: The tag is the version
         if: github.ref_type == 'tag'
         run: |

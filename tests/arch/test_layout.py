@@ -15,6 +15,7 @@ FILES = {
     ".gitattributes", ".gitignore", ".npmrc", ".oxfmtrc.json", ".oxlintrc.json", "ARCHITECTURE.md",
     "CHANGELOG.md", "CONTRIBUTING.md", "LICENSE", "Makefile", "README.md", "hatch_build.py",
     "install.json", "package-lock.json", "package.json", "pyproject.toml", "requirements.lock",
+    ".python-version",
 }  # fmt: skip
 
 

@@ -40,7 +40,7 @@ def test_repo2docker_understands_the_recipe(checkout: Path) -> None:
     assert done.returncode == 0, text
     assert "RUN ./binder/postBuild" in text
     assert 'ENV R2D_ENTRYPOINT="${REPO_DIR}/binder/start"' in text
-    assert "conda environment for python=3.12" in text
+    assert "conda environment for python=3.14" in text
 
 
 def test_the_recipe_installs_extras_that_the_package_has() -> None:

@@ -18,7 +18,7 @@ pytestmark = [
     pytest.mark.long("server/test_software.py"),
 ]
 
-PYTHON = "3.13" if sys.version_info[:2] == (3, 12) else "3.12"
+PYTHON = "3.14" if sys.version_info[:2] == (3, 15) else "3.15"
 
 TWICE = '''
 from vgd_kernel.model import function_node

@@ -47,8 +47,7 @@ def test_what_windows_cannot_do_is_refused_in_one_sentence(tmp_path):
     not (shutil.which("wine") and platform.machine() == "x86_64"), reason="needs Wine on x86-64"
 )
 def test_the_main_job_runs_on_the_python_of_windows(wheel, constraints, tmp_path):
-    # Before 3.13, Dask waits for the coarse clock of Windows to stand still, which Wine's does not.
-    home, version = tmp_path / "python", "3.13"
+    home, version = tmp_path / "python", "3.14"
     call(
         "micromamba", "create", "-yq", "-p", home, "--platform", "win-64",
         "--override-channels", "-c", "conda-forge", f"python={version}", cwd=tmp_path,

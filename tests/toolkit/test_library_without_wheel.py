@@ -12,7 +12,7 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.starters import starters
 from vgd_kernel.toolkit.python import libraries
 
-ADVICE = r"onnxruntime has no wheel for Python 3\.15.* Python 3\.14 or earlier\."
+ADVICE = r"onnxruntime has no wheel for Python 3\.15.* Python 3\.14\."
 
 
 @pytest.fixture(autouse=True)

@@ -44,7 +44,7 @@ def running_id(document: FlowDocument, node: str) -> str:
     """
     node, paths = resolve_name(document, node), _paths(document)
     if node in paths:
-        return node
+        return str(node)
     matches = [
         id
         for id, steps in paths.items()

@@ -103,7 +103,7 @@ class Meter:
         """
         nodes, marks = self._components.nodes, self._marks if since_deploy else {}
         queued = self._queued()
-        rows = {
+        rows: dict[str, dict[str, Any]] = {
             id: _row(nodes[id], counters, marks.get(nodes[id], _ZERO), bounds_s)
             | {"label": self._label(nodes[id]), "queued": queued[nodes[id]]}
             for id, counters in self._count().items()

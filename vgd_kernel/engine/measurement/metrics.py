@@ -187,7 +187,8 @@ class NodeMetrics:
     time_share: float = 0.0
 
     def to_json(self) -> dict[str, Any]:
-        attributes = _attributes(self) | {"ports": tuple(map(_attributes, self.ports))}
+        attributes = _attributes(self)
+        attributes["ports"] = tuple(map(_attributes, self.ports))
         totals = attributes.pop("totals")
         return attributes | {name: n for name, n in totals.items() if name not in attributes}
 

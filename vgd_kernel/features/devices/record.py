@@ -136,7 +136,8 @@ class DeviceRecord:
     def from_text(cls, text: str) -> Self:
         """Read what `to_text` wrote; keys of a newer version are ignored."""
         data = {k: v for k, v in json.loads(text).items() if k in cls.__dataclass_fields__}
-        return cls(**data | {"card": WorkerCard.from_json(data["card"])})
+        data["card"] = WorkerCard.from_json(data["card"])
+        return cls(**data)
 
 
 def is_standalone(card: WorkerCard) -> bool:

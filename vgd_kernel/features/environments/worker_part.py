@@ -38,7 +38,8 @@ def attach(endpoint: Any, host: Any, options: object) -> Coroutine[Any, Any, Non
 
     async def blob(request: dict[str, Any]) -> int:
         chunk = request["size"], request["offset"], base64.b64decode(request["data"])
-        return await asyncio.to_thread(host.service(Cache).receive, request["digest"], *chunk)
+        cache: Cache = host.service(Cache)
+        return await asyncio.to_thread(cache.receive, request["digest"], *chunk)
 
     async def wheels(request: dict[str, Any]) -> list[str]:
         from vgd_kernel.features.environments.locks import Lock

@@ -64,8 +64,8 @@ def check_access(account: Account, folder: Path) -> None:
     if code:
         raise PlatformError(
             f"The account {account.name} cannot run {Path(sys.executable).resolve()} with "
-            "VisualGridDev, so no user's server would start. Install it outside /root, where all "
-            "accounts can read it: /usr/bin/python3 -m venv /opt/vgd"
+            "VisualGridDev, so no user's server would start. Install both outside /root, where all "
+            "accounts can read them: python3 -m venv /opt/vgd"
         )
 
 

@@ -133,7 +133,8 @@ class MailBody(BaseModel):
     def to_mail(self, space: str = "") -> Mail:
         """Return the email, as sent by a space."""
         files = [Attachment(each.name, each.content) for each in self.attachments]
-        return Mail(**dict(self) | {"attachments": files, "space": space})
+        fields: dict[str, Any] = dict(self, attachments=files, space=space)
+        return Mail(**fields)
 
 
 @dataclass(frozen=True, slots=True)

@@ -130,8 +130,8 @@ class DaskReplica:
             )  # fmt: skip
             return await client.gather(future, direct=False)
 
-        outputs: Outputs | VgdError | None
-        self.worker, outputs = await self._cluster.on_client(task)
+        answer: tuple[str, Outputs | VgdError | None] = await self._cluster.on_client(task)
+        self.worker, outputs = answer
         if isinstance(outputs, VgdError):
             raise outputs
         return outputs

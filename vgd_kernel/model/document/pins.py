@@ -212,7 +212,7 @@ def _triggering(entry: Entry, registry: Registry) -> dict[str, bool]:
 
 
 def _trigger(entry: Entry) -> Entry:
-    trigger = without_pin(entry) | {"id": f"{entry['id']}:trigger", "wires": [[entry["id"]]]}
+    trigger: Entry = without_pin(entry) | {"id": f"{entry['id']}:trigger", "wires": [[entry["id"]]]}
     if "secrets" in trigger.get("vgd", ()):  # they are stored under the id of the node
         trigger["vgd"] = {"secretsOf": entry["id"], **trigger["vgd"]}
     return trigger

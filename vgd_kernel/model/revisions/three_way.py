@@ -166,7 +166,7 @@ def _field(id: str, key: str, sides: list[Any], conflicts: list[Conflict]) -> An
         return ours
     if same(ours, base):
         return theirs
-    lists = [[] if value is MISSING else value for value in sides]
+    lists: list[Any] = [[] if value is MISSING else value for value in sides]
     if key in _IDS and all(isinstance(value, list) for value in lists):
         return _merge_ids(*lists)
     if key == "wires" and all(map(_are_wires, lists)):
@@ -187,8 +187,10 @@ def _merge_wires(base: list[Any], ours: list[Any], theirs: list[Any]) -> list[An
     count = len(theirs) if len(ours) == len(base) else len(ours)
     if len(base) not in (len(ours), len(theirs)):
         count = max(len(ours), len(theirs))
-    ports = [[side[at] if at < len(side) else [] for side in (base, ours, theirs)]
-             for at in range(count)]  # fmt: skip
+    sides = (base, ours, theirs)
+    ports: list[Any] = [
+        [side[at] if at < len(side) else [] for side in sides] for at in range(count)
+    ]
     return [_merge_ids(*port) for port in ports]
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Any, Literal
 
 from pydantic import Field
 
@@ -101,7 +101,8 @@ class Sandbox(Node):
         lists = {name: listed(getattr(self, name)) for name in ("network", "nodes", "variables")}
         lists["read"] = listed(self.read) or platform.read
         lists["write"] = listed(self.write) or platform.write
-        return Policy(confined=True, **self.model_dump(exclude={"name", "scope"}) | lists)
+        fields: dict[str, Any] = self.model_dump(exclude={"name", "scope"}) | lists
+        return Policy(confined=True, **fields)
 
     def start(self, ctx: Context) -> Receive | None:
         """Do nothing: the engine reads the policy before any node starts."""

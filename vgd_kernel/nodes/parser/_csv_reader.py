@@ -149,7 +149,7 @@ class CsvInput:
             return
         head = self._options.skip + self._options.header_in
         for row in parsed.rows:
-            out = clone(msg) | {"payload": row, "columns": parsed.columns}
+            out: dict[str, Any] = clone(msg) | {"payload": row, "columns": parsed.columns}
             for key in ("index", "count"):
                 out["parts"][key] = to_number(parts.get(key, UNDEFINED)) - head
             if last:

@@ -148,7 +148,8 @@ class WorkerCard:
         """
         try:
             known = {key: data[key] for key in cls.__dataclass_fields__ if key in data}
-            return cls(**known | {"capabilities": tuple(known.get("capabilities", ()))})
+            known["capabilities"] = tuple(known.get("capabilities", ()))
+            return cls(**known)
         except (TypeError, KeyError) as error:
             raise ValueError(f"invalid worker announcement: {error}") from None
 

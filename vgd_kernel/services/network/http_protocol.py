@@ -133,7 +133,7 @@ class FlowHttpProtocol(HttpToolsProtocol):
         self._head_bytes = 0
         self._began_s = self.loop.time()
 
-    def data_received(self, data: bytes) -> None:
+    def data_received(self, data: bytes | memoryview) -> None:
         """Parse data, and reject an incomplete head that exceeds the size limit."""
         super().data_received(data)
         if self._in_head:

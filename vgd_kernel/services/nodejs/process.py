@@ -111,7 +111,8 @@ class NodeProcess:
         self._loop = asyncio.get_running_loop()
         self._selector = selector_of(self._loop)
         self._codec = Codec()
-        self._handlers: Handlers = {**handlers, "?": self._answer, "heartbeat": self._on_heartbeat}
+        own: Handlers = {"?": self._answer, "heartbeat": self._on_heartbeat}
+        self._handlers: Handlers = {**handlers, **own}
         self._on_output = on_output
         self._calls, self._answers = Channel(self._selector), Channel(self._selector)
         self._pack_plain = msgpack.Packer(use_bin_type=False).pack

@@ -257,7 +257,7 @@ class SecretStore:
             values = {name: secrets_by_place[name][VALUE] for name in names}
             # A stored value may itself refer to an external secret. Those are resolved in the
             # credentials of an entry, so the values are passed as such.
-            stored = {**entry, "env": None, "credentials": values}
+            stored: dict[str, Any] = {**entry, "env": None, "credentials": values}
             if self._external is not None:
                 (stored,) = self._external.resolve([stored])
             exact = [name for name in names if EXACT in secrets_by_place[name]]

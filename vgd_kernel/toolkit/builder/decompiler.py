@@ -47,13 +47,14 @@ def _templates() -> list[tuple[list[str], _Operation]]:
         for name, each in vars(MessageExpression).items()
         if name.startswith(("is_", "to_")) and each.__code__.co_argcount == 1
     ]
+    of_one: list[_Operation] = [operator.neg, operator.invert, abs, expr.length, *unary]
     samples: list[tuple[_Operation, Sequence[Any]]] = [
         *(
             (getattr(operator, name), (a, right))
             for name in binary_and_comparisons
             for right in (b, number)
         ),
-        *((each, (a,)) for each in (operator.neg, operator.invert, abs, expr.length, *unary)),
+        *((each, (a,)) for each in of_one),
         *((each, (a, b)) for each in (operator.and_, operator.or_)),
         *((each, (a, b)) for each in (MessageExpression.contains, MessageExpression.has_key)),
         *((each, (a, number)) for each in (round, operator.getitem)),

@@ -101,7 +101,9 @@ class DrawnGraph:
                 continue
             targets = [names[target] for target in shape.targets(id)]
             ends = [] if ports and all(ports) else [END]
-            action = self._begin if id == shape.start else self._action(id, is_shown=bool(wrap))
+            action: Any = (
+                self._begin if id == shape.start else self._action(id, is_shown=bool(wrap))
+            )
             graph.add_node(
                 names[id],
                 wrap(action) if wrap else action,

@@ -196,7 +196,7 @@ class Nearest:
         return np.array([row[0] for row in rows], np.int64), vectors / lengths[:, None]
 
 
-def select_ids(connection: apsw.Connection, statement: str, parameters: tuple[object, ...]) -> Ids:
+def select_ids(connection: apsw.Connection, statement: str, parameters: tuple[Any, ...]) -> Ids:
     """Return the integers that a statement selects, without a Python object for each."""
     joined = f"WITH selected (id) AS ({statement}) SELECT group_concat(id) FROM selected"
     text = connection.execute(joined, parameters).get

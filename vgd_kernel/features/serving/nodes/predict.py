@@ -133,7 +133,8 @@ class Predict(NodeWithCredentials):
     shipped: dict[str, Any] = hidden_field({})
 
     async def choices(self, field: str, service: FindService) -> Iterable[str]:
-        return await asyncio.to_thread(service(Predictions).names)
+        predictions: Predictions = service(Predictions)
+        return await asyncio.to_thread(predictions.names)
 
     def oversteps(self, policy: Policy) -> str:
         """Describe the policy violation if the service's host is not explicitly allowed."""

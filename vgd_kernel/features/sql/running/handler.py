@@ -313,7 +313,7 @@ class Handler:
             }
         texts = (text for x in values for text in losses(x.payload, types, database.dialect))
         is_small = self._node.transaction == "message" and is_one_row(values[0].payload)
-        return list(texts) if is_small else await asyncio.to_thread(list[str], texts)
+        return list(texts) if is_small else await asyncio.to_thread(lambda: list(texts))
 
     def _warn(self, *texts: str) -> None:
         """Log warnings once, and add them to the job's run."""

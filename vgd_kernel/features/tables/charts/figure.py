@@ -199,7 +199,8 @@ def draw(rows: Sequence[Row], chart: Chart) -> Json:
                     }
             named.add(trace.get("name", ""))
             data.append(trace)
-    layout = _layout(chart) | {"showlegend": len(named) > 1 or chart.kind == "pie"}
+    layout = _layout(chart)
+    layout["showlegend"] = len(named) > 1 or chart.kind == "pie"
     if chart.kind in ("bar", "box") and any(_is_code(x) for t in data for x in t.get("x", ())):
         layout["xaxis"]["type"] = "category"
         for trace in data:

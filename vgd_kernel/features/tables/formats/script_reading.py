@@ -149,7 +149,8 @@ def table_body(
     for row in rows[used].tail(1).to_numpy():
         is_expected = row_shape(row) == last or not may_be_footer(row)
         require(last == "any" or is_expected, f"The last row may be a footer: {row_text(row)}")
-    return rows[used].set_axis([names[at] for at in used], axis=1).reset_index(drop=True)
+    body: pd.DataFrame = rows[used].set_axis([names[at] for at in used], axis=1)
+    return body.reset_index(drop=True)
 
 
 def require_total(figure: float, total: pd.Series) -> None:
@@ -160,8 +161,8 @@ def require_total(figure: float, total: pd.Series) -> None:
 
 def present(cells: pd.Series) -> pd.Series:
     """Return trimmed strings, without the markers for a missing value."""
-    cells = as_strings(cells).str.strip()
-    return cells.mask(cells.str.lower().isin({"", *NULL_MARKERS, *ERROR_MARKERS}))
+    texts: pd.Series = as_strings(cells).str.strip()
+    return texts.mask(texts.str.lower().isin({"", *NULL_MARKERS, *ERROR_MARKERS}))
 
 
 def narrowed(values: pd.Series) -> pd.Series:
@@ -182,15 +183,15 @@ def as_texts(
 ) -> pd.Series:
     """Return trimmed strings, without the apostrophe that escapes a formula."""
     require(is_set or not has_only_values(cells), f"Column {cells.name!r} is no longer text")
-    cells = as_strings(cells)
-    has_cells = cells.dropna().str.strip().ne("").any()
+    texts: pd.Series = as_strings(cells)
+    has_cells = texts.dropna().str.strip().ne("").any()
     if not is_exact:
-        cells = cells.str.strip().str.replace(r"^'('*[=+\-@\t\r])", r"\1", regex=True)
-        cells = cells.mask(cells.isin(["", *missing]))
-        require_cells(cells, ~cells.isin(TEXT_MARKERS) | is_set, "no new missing value marker")
-    is_untyped = len(cells) and not (is_set or is_exact or has_cells)
+        texts = texts.str.strip().str.replace(r"^'('*[=+\-@\t\r])", r"\1", regex=True)
+        texts = texts.mask(texts.isin(["", *missing]))
+        require_cells(texts, ~texts.isin(TEXT_MARKERS) | is_set, "no new missing value marker")
+    is_untyped = len(texts) and not (is_set or is_exact or has_cells)
     is_object = is_untyped or text_is_object()
-    return cells.astype(object).where(cells.notna(), None) if is_object else cells
+    return texts.astype(object).where(texts.notna(), None) if is_object else texts
 
 
 def as_numbers(
@@ -218,7 +219,8 @@ def as_numbers(
     if unit == "%" or cells.str.contains("[.eEf]").any():
         require_cells(cells, ~cells.str.match(r"-?\d{14}") | is_set, "fewer digits")
         exponent = "e-2" if unit == "%" else ""
-        return (cells + exponent).astype("float64")
+        floats: pd.Series = (cells + exponent).astype("float64")
+        return floats
     numbers = [None if pd.isna(cell) else int(cell) for cell in cells]
     return narrowed(pd.Series(numbers, cells.index, dtype="Int64"))
 
@@ -278,7 +280,8 @@ def read_durations(cells: pd.Series) -> pd.Series:
     cells = plain_clocks(cells)
     shape = r"-?(?:\d{1,5} days?,? \+?)?\d{1,6}:[0-5]\d:[0-5]\d(?:\.\d{1,6})?|P-?\d+DT[\d.HMS]+"
     cells = cells.where(cells.str.fullmatch(shape, na=False))
-    return pd.to_timedelta(cells, errors="coerce").dt.as_unit("us")
+    durations: pd.Series = pd.to_timedelta(cells, errors="coerce").dt.as_unit("us")
+    return durations
 
 
 def as_durations(cells: pd.Series, *, is_set: bool = False) -> pd.Series:

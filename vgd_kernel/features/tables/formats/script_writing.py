@@ -99,23 +99,23 @@ def for_csv(
     frame: pd.DataFrame, decimal: str = ".", *, escape_formulas: bool = True
 ) -> pd.DataFrame:
     """Return a table in which durations are hours and, by default, no text is a formula."""
-    frame = as_objects(plain(frame))
-    for name, column in frame.items():
+    table: pd.DataFrame = as_objects(plain(frame))
+    for name, column in table.items():
         if column.dtype.kind in ("iuf" if decimal == "." else "iu"):
             continue
         kind = pd.api.types.infer_dtype(getattr(column.dtype, "categories", column))
         if kind in ("decimal", "mixed", "mixed-integer"):
-            frame[name] = column = spell_cells(column)
+            table[name] = column = spell_cells(column)
         if kind.startswith("timedelta"):
-            frame[name] = column.map(duration_text, na_action="ignore")
+            table[name] = column.map(duration_text, na_action="ignore")
         elif kind in NUMBER_KINDS:
             if decimal != "." and column.dtype not in ("float64", "int64"):
-                frame[name] = column.astype("string").str.replace(".", decimal)
+                table[name] = column.astype("string").str.replace(".", decimal)
         elif escape_formulas and formula_count(column):
-            frame[name] = column.astype("string").str.replace(FORMULA, GUARD, regex=True)
+            table[name] = column.astype("string").str.replace(FORMULA, GUARD, regex=True)
     if not escape_formulas:
-        return frame
-    return frame.set_axis(frame.columns.astype(str).str.replace(FORMULA, GUARD, regex=True), axis=1)
+        return table
+    return table.set_axis(table.columns.astype(str).str.replace(FORMULA, GUARD, regex=True), axis=1)
 
 
 def json_text(frame: pd.DataFrame, *, lines: bool = False) -> str:

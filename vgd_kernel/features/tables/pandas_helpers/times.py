@@ -70,8 +70,8 @@ def read_times(cells: Any, format: str, utc: bool = False) -> pd.Series:
         parts = texts.str.extract(r"^(\S* ?)(.*)")
         texts = parts[0] + plain_clocks(parts[1])
     early = texts.str.replace(r"([ T])24(:00[:.0]*(?:$|[-+Z ]))", r"\g<1>00\2", regex=True)
-    times = pd.to_datetime(early, format=format, errors="coerce", utc=utc)
-    return times.add((early != texts).to_numpy(bool, na_value=False).astype("timedelta64[D]"))
+    parsed: pd.Series = pd.to_datetime(early, format=format, errors="coerce", utc=utc)
+    return parsed.add((early != texts).to_numpy(bool, na_value=False).astype("timedelta64[D]"))
 
 
 def parse_times(values: Any, format: str = "ISO8601") -> Any:
@@ -243,6 +243,7 @@ def fill_periods(table: Any, keys: list[str], period: str, zeros: Any, carry: bo
     if period[0].isdigit() and (last - first) / pd.Timedelta(period) > 2e7:
         raise too_many
     frequency = {"W": "W-MON", "M": "MS", "Q": "QS", "Y": "YS"}.get(period, period)
+    grid: pd.Index
     if is_elapsed_period(period):
         grid = pd.date_range(first, last, freq=frequency)
     else:

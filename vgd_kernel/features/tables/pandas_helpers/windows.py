@@ -209,7 +209,7 @@ def moving_means(values: Any, groups: Any, size: int, least: int, center: bool =
 
 
 def moving_statistics(
-    values: Any, groups: Any, function: str, size: int, least: int, center: bool = False
+    values: Any, groups: Any, function: Any, size: int, least: int, center: bool = False
 ) -> Any:
     """Return an aggregate such as "std" of the windows that have at least some values."""
     numbers = pd.Series(as_floats(values))

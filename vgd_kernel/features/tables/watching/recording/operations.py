@@ -82,8 +82,9 @@ def _arguments(site: Site, operands: dict[Site, Any]) -> tuple[tuple[Any, ...], 
 def conversion_of(site: Site, operation: Operation, result: Table) -> Conversion | None:
     """Find the values that a conversion has lost. Doing so later would need two more copies."""
     first = next(iter((*operation.args, operation.kwargs.get("arg"))))
-    is_applied = operation.name == "apply" and isinstance(first, OfPandas)
-    name = first.name if is_applied else operation.name
+    name = operation.name
+    if name == "apply" and isinstance(first, OfPandas):
+        name = first.name
     source = first if operation.kind == "function" else operation.receiver
     if name not in _CONVERSIONS or operation.pending or not isinstance(source, Step | Column):
         return None

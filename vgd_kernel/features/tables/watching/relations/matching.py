@@ -63,7 +63,7 @@ def _codes(ours: Any, theirs: Any) -> tuple[Positions, Positions, int]:
 
 def first_rows(our_ids: Positions, their_ids: Positions) -> Positions:
     """Return our first row with each of their IDs."""
-    firsts = np.full(len(our_ids) + 1, NO_ROW)  # the last one is for NO_ROW
+    firsts: Positions = np.full(len(our_ids) + 1, NO_ROW)  # the last one is for NO_ROW
     rows = np.flatnonzero(~pd.Index(our_ids).duplicated() & (our_ids != NO_ROW))
     firsts[our_ids[rows]] = rows
     return firsts[their_ids]
