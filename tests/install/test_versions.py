@@ -24,7 +24,7 @@ PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
 EXTRAS = sorted(
     PROJECT["optional-dependencies"].keys() - {"dev", "docs", "jsonata", "transformers"}
 )
-"""test_transformers.py tests the lower bounds of its extra; `jsonata` has no wheel."""
+"""test_transformers.py tests the lower bounds of its extra; jsonata needs Rust."""
 
 TEST_TOOLS = (
     "aiosmtpd", "httpx2", "hypothesis", "openapi-spec-validator", "playwright", "psycopg2-binary",

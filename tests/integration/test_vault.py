@@ -97,7 +97,9 @@ def test_each_login_works_at_its_mount_path_through_a_standby(nodes, kubernetes,
         claims = {
             "kubernetes.io": {"namespace": "plant", "serviceaccount": {"name": "vgd", "uid": "17"}}
         }
-        kubernetes.token = jwt.encode(claims, ec.generate_private_key(ec.SECP256R1()), "ES256")
+        kubernetes.token = jwt.encode(
+            claims, jwt.Key.load(ec.generate_private_key(ec.SECP256R1()), "ES256")
+        )
         return file("jwt", kubernetes.token)
 
     write("sys/mounts/teams/plant", type="kv", options={"version": "2"})

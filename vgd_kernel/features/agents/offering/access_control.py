@@ -85,7 +85,8 @@ class Gate:
             )
         if not isinstance(days, (int, float)) or not math.isfinite(days):
             raise FlowError(f"Invalid days value {days!r:.80}; expected a number.")
-        return jwt.encode({"sub": caller, "exp": int(self._ctx.time() + days * 86400)}, secret)
+        claims = {"sub": caller, "exp": int(self._ctx.time() + days * 86400)}
+        return jwt.encode(claims, jwt.Key.from_secret(secret, "HS256"))
 
     def identify(
         self, headers: Mapping[str, str], peer: str, *, is_open: bool = False
@@ -132,9 +133,10 @@ class Gate:
         if token in self._known:
             return self._known[token]
         for secret in (self._passing, self._signing) if key else (self._passing,):
+            verifier = jwt.Key.from_secret(secret, "HS256")
             try:
                 claims = jwt.decode(
-                    token, secret, ["HS256"], {"verify_exp": False, "require": ["sub", "exp"]}
+                    token, verifier, ["HS256"], {"verify_exp": False, "require": ["sub", "exp"]}
                 )
             except jwt.InvalidTokenError:
                 continue
