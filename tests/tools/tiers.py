@@ -16,6 +16,7 @@ import os
 import re
 import shutil
 import sys
+import uuid
 from pathlib import Path
 
 import dialing
@@ -164,6 +165,7 @@ def pytest_addoption(parser):
 
 
 def pytest_configure(config):
+    uuid.getnode()  # Dask's client calls it, and the first call may start `ip`
     guard.install()
     if file := config.getoption("results"):
         config.pluginmanager.register(ResultLog(file))

@@ -97,7 +97,9 @@ def _is_finished(value: Any) -> bool:
         return value.returncode is not None
     if kind.__module__ == "_asyncio":  # a future or a task logs an error that nobody has seen
         return value.done() and not value._log_traceback
-    return kind.__module__ == "asyncio.unix_events" and hasattr(value, "run_forever")
+    if kind.__module__ == "asyncio.unix_events":  # an event loop, or its watcher of child processes
+        return hasattr(value, "run_forever") or hasattr(value, "add_child_handler")
+    return False
 
 
 def _standard_streams() -> list[object]:

@@ -90,7 +90,7 @@ def test_the_classification_report_equals_that_of_scikit_learn(column):
     answers = table[column].fillna("")
     labels = sorted({*table["label"], *answers} - {""})
     expected = precision_recall_fscore_support(
-        table["label"], answers, labels=labels, zero_division=0
+        table["label"], answers, labels=labels, average=None, zero_division=0
     )
     scores = scores.sort_values("class")
     assert list(scores["class"]) == labels

@@ -127,7 +127,7 @@ def assert_same(version, estimator, data=TABLE, rows=ROWS):
         "def double(rows): rows['bill'] *= 2; return rows\n"
         "model = classifier(FunctionTransformer(double))",
         "columns = make_column_transformer((Ratio(), ['tenure', 'bill']))\n"
-        "model = GridSearchCV(classifier(columns), {'logisticregression__tol': [1e-4, 1e-5]}, cv=2)",
+        "model = GridSearchCV(classifier(columns), {'logisticregression__tol': [0.1, 1]}, cv=2)",
         "earlier = FunctionTransformer(tidy)\n"
         "def tidy(rows): return rows * 2\n"
         "model = classifier(earlier, FunctionTransformer(tidy))",

@@ -43,7 +43,8 @@ async def test_a_head_of_more_than_16_kb_is_refused_also_when_it_never_ends(serv
 
 
 @pytest.mark.parametrize(
-    "begun", ["", "GET /x HTTP/1.1\r\nHost", "POST /x HTTP/1.1\r\nContent-Length: 9\r\n\r\nhi"]
+    "begun",
+    ["", "GET /x HTTP/1.1\r\nHost", "POST /x HTTP/1.1\r\nHost: h\r\nContent-Length: 9\r\n\r\nhi"],
 )
 async def test_who_takes_too_long_is_cut_off_and_others_are_not(serving, monkeypatch, begun):
     monkeypatch.setattr(http_server, "CHECK_S", 0.05)

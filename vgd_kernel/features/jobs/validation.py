@@ -465,6 +465,8 @@ def _check_pattern(pattern: str) -> None:
     try:
         if path.anchor or ".." in path.parts:
             raise ValueError("it is outside the server's root folder")
+        if any("**" in part and part != "**" for part in path.parts):  # glob would take it for *
+            raise ValueError("'**' can only be an entire path component")
         next(Path("/dev/null").glob(pattern), None)
     except (ValueError, NotImplementedError) as error:
         text = (

@@ -9,7 +9,7 @@ slow or silent clients cannot hold memory and connections. Node.js has the same 
 ``--max-http-header-size``, ``server.headersTimeout`` and ``server.requestTimeout``.
 
 `_Exchange.answer` mirrors ``RequestResponseCycle.send`` in ``httptools_impl.py`` of uvicorn 0.45 to
-0.54. These are internals, so `missing_parts` checks for them; if any is missing, uvicorn's own
+0.59. These are internals, so `missing_parts` checks for them; if any is missing, uvicorn's own
 protocol is used.
 """
 

@@ -92,7 +92,8 @@ def read_other_workbook(data: bytes, columns: Sequence[str]) -> list[Document]:
     with CalamineWorkbook.from_filelike(io.BytesIO(data)) as book:
         for sheet in book.sheets_metadata:
             if sheet.visible == SheetVisibleEnum.Visible:
-                rows = book.get_sheet_by_name(sheet.name).to_python(skip_empty_area=False)
+                cells = book.get_sheet_by_name(sheet.name, load_merged_cells=False)
+                rows = cells.to_python(skip_empty_area=False)
                 documents += _documents(rows, columns, {"sheet": sheet.name}, is_separated=False)
     return documents
 

@@ -227,7 +227,8 @@ def _rows(path: Path, title: str) -> list[list[Any]]:
     from python_calamine import CalamineWorkbook
 
     with path.open("rb") as file, CalamineWorkbook.from_filelike(file) as book:
-        return book.get_sheet_by_name(title).to_python(skip_empty_area=False)
+        sheet = book.get_sheet_by_name(title, load_merged_cells=False)
+        return sheet.to_python(skip_empty_area=False)
 
 
 def _first_row(path: Path, title: str) -> list[str]:

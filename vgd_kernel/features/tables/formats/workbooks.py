@@ -88,7 +88,8 @@ def filled_sheets(path: Path) -> tuple[list[str], list[str], list[str]]:
         TableError: It is no workbook.
     """
     with _opened(path) as (book, shown):
-        filled = [name for name in book.sheet_names if book.get_sheet_by_name(name).height]
+        sheets = (book.get_sheet_by_name(x, load_merged_cells=False) for x in book.sheet_names)
+        filled = [sheet.name for sheet in sheets if sheet.height]
         hidden = [name for name in filled if name not in shown]
         return [name for name in filled if name in shown], hidden, book.sheet_names
 
@@ -102,10 +103,10 @@ def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
     with _opened(path) as (book, shown):
         reading.sheets = list(book.sheet_names)
         area = _area(path, options, reading)
-        sheet = _first_table(book, [area.sheet] if area.sheet else shown or reading.sheets)
+        sheet, merges = _first_table(book, [area.sheet] if area.sheet else shown or reading.sheets)
         if (sheet.total_height + 1) * (sheet.total_width + 1) > MAX_CELLS:
             raise TableError(f"the sheet has more than {MAX_CELLS:,} cells. Save it as CSV.")
-        rows, merges = sheet.to_python(skip_empty_area=False), sheet.merged_cell_ranges or []
+        rows = sheet.to_python(skip_empty_area=False)
     reading.guesses["sheet"] = reading.arguments["sheet_name"] = sheet.name
     if not area.sheet and reading.sheets[1:]:
         reading.sheet_choice = f"1 of {len(reading.sheets):,} sheets ({quoted(sheet.name)})"
@@ -280,16 +281,27 @@ def _padded(number: float, width: int, places: int) -> float | str:
     return f"{number:0{width}.{places}f}" if round(number, places) == number else number
 
 
-def _first_table(book: Any, names: list[str]) -> Any:
-    """Return the first sheet that is not just a cover sheet."""
-    sheets = []
+def _first_table(book: Any, names: list[str]) -> tuple[Any, list[Any]]:
+    """Return the first sheet that is not just a cover sheet, and its merged ranges."""
+    covers = []
     for name in names:
-        sheets.append(sheet := book.get_sheet_by_name(name))
+        sheet, merges = _sheet_with_merges(book, name)
         if sheet.width > 1 and sheet.height > 1:
-            return sheet
-    if not sheets:
+            return sheet, merges
+        covers.append((sheet, merges))
+    if not covers:
         raise TableError("the workbook has no sheets.")
-    return max(sheets, key=lambda sheet: sheet.height)
+    return max(covers, key=lambda cover: cover[0].height)
+
+
+def _sheet_with_merges(book: Any, name: str) -> tuple[Any, list[Any]]:
+    from python_calamine import MergedCellsNotSupported
+
+    try:
+        sheet = book.get_sheet_by_name(name, load_merged_cells=True)
+    except MergedCellsNotSupported:  # in ods files
+        return book.get_sheet_by_name(name, load_merged_cells=False), []
+    return sheet, sheet.merged_cell_ranges
 
 
 def _integers_if_possible(values: Any) -> Any:
