@@ -62,6 +62,7 @@ class SavedFlow:
         A flow whose state is damaged does not start by itself: it would begin from nothing, and
         that would replace the state that the server has.
         """
+        self.close()
         what = "a flow"
         try:
             order = _unseal(self._path.read_bytes(), self._key)
