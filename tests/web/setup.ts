@@ -58,7 +58,13 @@ Object.assign(SVGElement.prototype, { getBBox: () => ({ x: 0, y: 0, width: 0, he
 Object.assign(HTMLCanvasElement.prototype, { getContext: () => null });
 Object.assign(Range.prototype, { getClientRects: () => [] });
 Object.assign(Element.prototype, { scrollIntoView: () => undefined });
-Object.assign(HTMLElement.prototype, { togglePopover: () => true });
+// jsdom hides a closed popover, but cannot open one
+Object.assign(HTMLElement.prototype, {
+  togglePopover(this: HTMLElement) {
+    this.style.display = 'block';
+    return true;
+  }
+});
 Object.assign(globalThis, { CSS: { escape: (text: string) => text } });
 Object.assign(document, { elementsFromPoint: () => [] });
 

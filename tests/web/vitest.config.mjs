@@ -27,7 +27,6 @@ const alone = {
 
 export default defineConfig({
   test: {
-    root: 'tests/web',
     projects: [model, page, alone].map(test => ({ extends: true, test })),
     css: false,
     // for what hangs; a busy machine is no failure

@@ -21,10 +21,14 @@ interface Seen {
   readonly zoom: number;
 }
 
+const numbersIn = (text: string): number[] => (text.match(/-?[\d.]+/g) ?? []).map(Number);
+
 /** The stage of the tests is 1600 wide and 1000 high. */
 function seen(): Seen {
   const view = document.querySelector<HTMLElement>('.react-flow__viewport')?.style.transform ?? '';
-  const [x = 0, y = 0, zoom = 1] = (view.match(/-?[\d.]+/g) ?? []).map(Number);
+  const [translation = '', scale = ''] = view.split('scale');
+  const [x = 0, y = 0] = numbersIn(translation); // jsdom leaves out a y of 0
+  const [zoom = 1] = numbersIn(scale);
   return { x, y, zoom };
 }
 
