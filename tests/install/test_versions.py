@@ -191,6 +191,7 @@ def test_an_older_stack_keeps_numpy_parquet_and_dask(installer, wheel, tmp_path)
 
 
 @pytest.mark.parametrize("system", ["aarch64-apple-darwin", "x86_64-apple-darwin", "windows"])
-def test_all_extras_resolve_to_wheels(system):
+def test_all_extras_resolve_to_wheels(system, monkeypatch):
+    monkeypatch.setenv("MACOSX_DEPLOYMENT_TARGET", "14.0")  # FAISS has no wheel for 13
     pins = resolve(EXTRAS, "--python-platform", system, "--python-version", "3.14")
     assert {"faiss-cpu", "mini-racer", "zeroconf"} <= {pin.split("==")[0] for pin in pins}
