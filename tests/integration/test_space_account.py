@@ -36,9 +36,12 @@ def test_what_a_person_writes_runs_as_the_account_of_the_spaces(open_folder, mon
     assert home.account is not None
     variables = {**os.environ, "VGD_STATE_DIR": home.state, **home.account.variables()}
     del variables["JUPYTER_RUNTIME_DIR"]  # the private folder of this test process
-    if Path(sys.executable).resolve().is_relative_to("/root"):
-        # an interpreter in root's own home is for root alone: the system's, with our packages
-        monkeypatch.setattr(sys, "executable", f"/usr/bin/{VERSION}")
+    if Path(sys.base_prefix).is_relative_to("/root"):
+        # Only root can enter its home. Use the link's target or the system's Python instead.
+        python = Path(sys.executable).resolve()
+        if python.is_relative_to("/root"):
+            python = Path("/usr/bin", VERSION)
+        monkeypatch.setattr(sys, "executable", str(python))
         variables["PYTHONPATH"] = os.pathsep.join(filter(None, sys.path))
     order = HeadlessConfig(str(home.root), state="")
     server = HeadlessServer(order, variables, account=home.account.process())

@@ -341,6 +341,7 @@ async def test_sqlite_advises_a_state_file_only_for_links_that_it_restores(make_
     stores = {"s": SqliteStore("s", tmp_path / "db", flush_interval_s=60)}
     async with make_palette().run([FUNCTION | {"func": LINKS}], context_stores=stores) as flow:
         await flow.ask("f")
+    await stores["s"].close()
     dates, objects = flow.log
     assert "'a' and 'b' share a date" in dates
     assert "values c, d share an object" in objects
