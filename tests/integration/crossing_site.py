@@ -139,5 +139,6 @@ class Case:
         counts["totals"] = self.site.warehouse.execute("SELECT * FROM totals").rowcount
         counts["requests"] = len(self.site.api.requests)
         for file in self.folder.glob("out/*.csv"):
-            counts[file.name] = len(pd.read_csv(file))
+            if file.stat().st_size:  # a flow that appends creates the file before it writes
+                counts[file.name] = len(pd.read_csv(file))
         return +counts
