@@ -46,6 +46,9 @@ CHROMIUM_FLAGS = [
 CHROMIUM = ("chromium-headless-shell", "chromium", "chromium-browser")
 """Programs of Chromium; a page costs a third less in the first, which has no windows to draw."""
 
+FRONT_DOCK = "[data-testid=dock]:has(> :visible)"
+"""The docked canvas in front. JupyterLab hides only the content of the other tabs."""
+
 UNUSED = (
     "audio", "celltags", "debugger", "extensionmanager", "help", "inspector", "lsp", "mermaid",
     "pdf", "pluginmanager", "settingeditor", "terminal", "toc", "video", "workspaces",

@@ -3,6 +3,7 @@
 import pytest
 from axe import prepare, violations
 from lab_driver import (
+    FRONT_DOCK,
     Lab,
     code_cell,
     open_canvas,
@@ -90,7 +91,7 @@ def test_the_first_tile_starts_with_code_and_canvas(lab: Lab, page: Page) -> Non
     set_theme(page, "Light")
 
     # 4. A second notebook shares both columns with the first, and shows its own canvas.
-    front, column = page.locator("[data-testid=dock]:visible"), dock.bounding_box()
+    front, column = page.locator(FRONT_DOCK), dock.bounding_box()
     tab_bars = page.locator(".lm-DockPanel-tabBar")
     tab_bars.filter(has_text="untitled.ipynb").locator(".lm-TabBar-addButton").click()
     page.locator(".jp-LauncherCard:visible", has_text="Flow Notebook").click()

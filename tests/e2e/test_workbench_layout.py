@@ -3,6 +3,7 @@
 import pytest
 from axe import prepare, violations
 from lab_driver import (
+    FRONT_DOCK,
     Lab,
     choose,
     open_lab,
@@ -160,7 +161,7 @@ def test_a_notebook_reopens_with_its_layout_and_runs_no_cell(lab: Lab, page: Pag
     dock.get_by_test_id("stage").click(position={"x": 9, "y": 120})
     choose(page, "File", "New Launcher")
     page.locator(".jp-LauncherCard:visible", has_text="Flow Notebook").click()
-    front = page.locator("[data-testid=dock]:visible")
+    front = page.locator(FRONT_DOCK)
     expect(front.get_by_test_id("drop-zone")).to_be_visible()
     assert front.bounding_box() == pytest.approx(boxes[0], abs=2)
     assert panel.bounding_box() == pytest.approx(boxes[1], abs=2)
