@@ -1,5 +1,6 @@
 """The small install as a worker and as ``vgd serve``."""
 
+import ast
 import json
 import os
 import re
@@ -13,7 +14,7 @@ import msgpack._cmsgpack
 import pytest
 from device_flows import TAB, node
 from dialing import served_at
-from environments import UV, call, install, make_environment
+from environments import ROOT, UV, call, install, make_environment
 from own_wheels import own_wheel
 from patience import server_variables
 from ports import free_port
@@ -229,6 +230,16 @@ def test_a_folder_with_other_files_is_refused(wheel, tmp_path):
     assert "Choose a new folder" in small_install(wheel, tmp_path, check=False)
     assert "Cannot install" in small_install(wheel, tmp_path / "notes.txt", check=False)
     assert [file.name for file in tmp_path.iterdir()] == ["notes.txt"]
+
+
+def test_an_old_python_is_told_which_version_is_required(tmp_path):
+    for name in ("__init__", "_moved_modules", "small_install/__init__", "small_install/__main__"):
+        # With -m, these run before the check.
+        ast.parse((ROOT / f"vgd_kernel/{name}.py").read_text("utf-8"), feature_version=(3, 9))
+    code = "import runpy, sys; sys.version_info = (3, 13); "
+    code += "runpy.run_module('vgd_kernel.small_install', run_name='__main__')"
+    printed = call(sys.executable, "-c", code, cwd=tmp_path, check=False)
+    assert printed.startswith("VisualGridDev requires Python 3.14 or newer.")
 
 
 def test_an_omitted_dependency_keeps_its_range_and_marker_in_each_extra():

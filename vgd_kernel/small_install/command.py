@@ -56,8 +56,6 @@ def _install(source: Path, folder: Path) -> None:
         if any(folder.glob("lib/*/site-packages/pip-*.dist-info")):
             sys.exit(f"{folder} was created with another version of Python. Choose a new folder.")
         _step(f"Creating {folder}", sys.executable, "-I", "-m", "venv", folder)
-        if (site / "setuptools").is_dir():  # only Python 3.11 adds it
-            _step("Removing setuptools", *pip, "uninstall", "-qy", "setuptools")
     with TemporaryDirectory() as work:
         if source.is_dir():
             _step("Building the wheel", *pip, "wheel", "--no-deps", "-w", work, source)
