@@ -4,15 +4,22 @@
 # a folder, and that folder is the image. So an image has no package manager and no compiler, and
 # arm64 is built on amd64 without emulation.
 
-# Debian with apt, pip, and the version of Python that this Debian has as a package.
-ARG BASE=python:3.11-slim-bookworm
+# The images get their packages from this Debian. Forky is the first release that has Python 3.14.
+ARG BASE=debian:forky-slim
 
 # hadolint ignore=DL3029
 FROM --platform=$BUILDPLATFORM ${BASE} AS tools
+ENV INTERPRETER=python3.14
+# Debian keeps only the latest version of a package, so none can be pinned.
+# hadolint ignore=DL3008
+RUN apt-get -qq update \
+    && DEBIAN_FRONTEND=noninteractive apt-get -qq install -y --no-install-recommends \
+    ca-certificates "$INTERPRETER" python3-pip \
+    && rm -rf /var/lib/apt/lists/*
 WORKDIR /build
 COPY requirements.lock package-lock.json dist/*.whl server_ext/deploy/image/* ./
 RUN sed -n '/^uv==/,/# via/p' requirements.lock > uv.txt \
-    && python3 -m pip install --quiet --no-cache-dir --no-compile --target /build/uv -r uv.txt
+    && "$INTERPRETER" -m pip install --quiet --no-cache-dir --no-compile --target /build/uv -r uv.txt
 
 FROM tools AS worker-root
 ARG TARGETARCH

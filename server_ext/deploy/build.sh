@@ -11,7 +11,7 @@ usage() {
 usage: build.sh [OPTION…] [lab] [server] [worker] [edge]      (default: all four)
   --arch "amd64 arm64"    architectures (default: both)
   --base IMAGE            the build image (default: the one in the Dockerfile)
-  --base stand-in         create it from this machine's Debian, if no registry is reachable
+  --base stand-in         create it with this machine's apt, if no registry is reachable
   --wheel FILE            the package (default: the wheel that \`make build\` left in dist)
   --build-arg NAME=VALUE  SERVER_EXTRAS=hub,ai  WORKER_EXTRAS=sql  EDGE_EXTRAS=mesh,vectors  BYTECODE=no
   --out FOLDER            where to write the SBOMs (default: dist/images)
@@ -70,7 +70,7 @@ cp "${wheels[0]}" "$context/dist"
 cp -r "$here/image" "$context/server_ext/deploy"
 
 if [ "$base" = stand-in ]; then
-  base=localhost/visualgriddev-stand-in:latest
+  base=localhost/visualgriddev-stand-in:forky
   buildah inspect --type image $base >/dev/null 2>&1 || "$here/stand-in-base.sh" $base
   options+=(--pull-never)
 fi

@@ -72,8 +72,15 @@ def test_the_worker_image_builds_runs_a_flow_and_lists_what_it_holds(request, tm
     assert "VGD_METRICS_PORT=9464" in config["Env"]
     bill = json.loads((tmp_path / f"worker-{arch}.cdx.json").read_text("utf-8"))
     packages = {each["purl"].partition("@")[0] for each in bill["components"]}
-    assert packages >= {"pkg:deb/debian/libssl3", "pkg:pypi/distributed", "pkg:npm/js-yaml"}
+    assert packages >= {"pkg:deb/debian/python3.14", "pkg:deb/debian/libssl3t64"}
+    assert packages >= {"pkg:pypi/distributed", "pkg:npm/js-yaml"}
     assert not packages & {"pkg:deb/debian/apt", "pkg:pypi/pandas", "pkg:pypi/pip"}
+
+    container = run("buildah", "from", "--pull-never", image).strip()
+    python = ("buildah", "run", "--isolation=chroot", container, "--", "python")
+    assert run(*python, "--version").startswith("Python 3.14.")
+    certificates = "import ssl; print(len(ssl.create_default_context().get_ca_certs()))"
+    assert int(run(*python, "-c", certificates)) > 100
 
 
 def test_the_dockerfile_is_clean_and_its_images_run_unprivileged_with_a_health_check() -> None:

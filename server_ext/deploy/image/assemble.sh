@@ -3,6 +3,7 @@
 #   --arch amd64|arm64   --bytecode yes|no   --extras of the package, with commas
 #   --debian, --python   further packages    --kind worker|server: a worker leaves out Jupyter
 #   --argument           the build argument that sets the extras, which error messages name
+# INTERPRETER names Debian's package of Python. It also runs here, since bytecode must match it.
 set -euo pipefail
 arch="" bytecode=yes extras="" debian="" python="" kind=server argument=SERVER_EXTRAS
 while [ $# -gt 0 ]; do
@@ -20,12 +21,12 @@ if [ ${#wheels[@]} != 1 ] || [ ! -f "${wheels[0]}" ]; then
   exit 2
 fi
 root=/image venv=/opt/vgd
-interpreter=$(python3 -c 'import sys; print("python%d.%d" % sys.version_info[:2])')
-glibc=$(python3 -c 'import platform; print(platform.libc_ver()[1].replace(".", "_"))')
+interpreter=$INTERPRETER
+glibc=2_40 # the newest that uv knows; Debian's is newer, and runs the same wheels
 
 export APT_LISTS=$PWD/apt
 small_install() { # module, function, paths: a step of the small install, from the wheel itself
-  PYTHONPATH=${wheels[0]} python3 -c "import pathlib, sys; from vgd_kernel.small_install.$1 import $2
+  PYTHONPATH=${wheels[0]} "$interpreter" -c "import pathlib, sys; from vgd_kernel.small_install.$1 import $2
 $2(*map(pathlib.Path, sys.argv[1:]))" "${@:3}"
 }
 wheel=${wheels[0]} without=/dev/null
@@ -37,7 +38,7 @@ fi
 
 # Debian. What is left out only sets packages up, or serves git's commands that are in Perl.
 # shellcheck disable=SC2086  # a list of words
-LEAVE_OUT="adduser debconf dpkg init-system-helpers liberror-perl perl" \
+LEAVE_OUT="debconf dpkg init-system-helpers liberror-perl perl systemd" \
   ./unpack-debian.sh $root "$arch" "$interpreter" libstdc++6 busybox ca-certificates netbase tini $debian
 for applet in sh awk basename cat chmod clear cp cut date df dirname du echo env false find grep gzip \
   head hostname id kill less ln ls mkdir mktemp mv printf ps pwd readlink rm rmdir sed sleep sort \
@@ -55,7 +56,7 @@ install -d -o 1000 -g 1000 $root/var/lib/vgd $root/home/jovyan
 # programs name their interpreter by its path. The system's packages are on so that `pip install`
 # in a notebook may write to the home.
 export UV_CACHE_DIR=/cache/uv UV_LINK_MODE=copy SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt
-uv/bin/uv venv --quiet --python python3 --no-python-downloads $venv
+uv/bin/uv venv --quiet --python "$interpreter" --no-python-downloads $venv
 # shellcheck disable=SC2086
 uv/bin/uv pip install --quiet --python $venv/bin/python --only-binary :all: \
   --python-platform "$machine-manylinux_$glibc" --constraints requirements.lock --excludes "$without" \
@@ -68,6 +69,7 @@ if [ "$kind" = worker ]; then
   rm -r $venv/share "$packages"/vgd_kernel/notebook/static/{extras,panels,widget}.*
   find "$packages/vgd_kernel" -name '*.pyi' -delete
   rm -r "$root/usr/lib/$interpreter"/{pydoc_data,test} # the topics of help(), and test support
+  rm "$root/usr/lib/$interpreter"/lib-dynload/{_ctypes_test,_test,_xxtestfuzz,xx}*.so # for CPython's own tests
   small_install trimming strip_libraries "$packages"
 fi
 ln -sf "/usr/bin/$interpreter" $venv/bin/python
@@ -79,14 +81,19 @@ mv $venv $root/opt/
 # Nothing can be written at run time, so every start would compile it all again. Unchecked, because
 # builders do not keep the times of files. Some packages ship files that are no Python, as templates.
 if [ "$bytecode" = yes ]; then
-  unused='/(lib2to3|pydoc_data|pydantic/v1|semconv/_incubating)/'
+  unused='/(pydoc_data|pydantic/v1|semconv/_incubating)/'
   [ "$kind" != worker ] || unused+='|/(dask/(array|dataframe)|distributed/dashboard|vgd_server|hub/web_service)/'
   [ "$kind" != worker ] || unused+='|/vgd_kernel/(testing|features/(assistants|backup|kubernetes)|.*(notebook|routes))/'
   [ "$kind" != worker ] || unused+='|/(dask/bag|fsspec/implementations|websockets/(legacy|sync)|jobs/exporting|hub/usage)/'
   [ "$kind" != worker ] || unused+='|/(cffi|pycparser)/' # they only build extensions
   [ "$kind" != worker ] || unused+="|/$interpreter/(xmlrpc/|encodings/(cp|mac_)|(_pydecimal|_pyio|doctest|mailbox|turtle)[.]py)"
+  [ "$kind" != worker ] || unused+="|/$interpreter/(_pydatetime|imaplib|optparse|pickletools)[.]py"
+  [ "$kind" != worker ] || unused+="|/$interpreter/(_pyrepl/|unittest/|(bdb|pdb|pydoc)[.]py)" # for developers
+  [ "$kind" != worker ] || unused+='|/(websockets/trio/|anyio/_backends/_trio[.]py|utils_test[.]py)'
   [ -d "$root$packages/pandas" ] || unused+='|/features/tables/(comparison|formats|inspection|lineage|pandas_helpers|plan|watching)/'
-  python3 -W ignore -m compileall -qq -j 0 --invalidation-mode unchecked-hash -s $root -p / -x "$unused" \
+  # Bytecode without column numbers is smaller, and tracebacks still show their lines.
+  [ "$kind" != worker ] || export PYTHONNODEBUGRANGES=1
+  "$interpreter" -W ignore -m compileall -qq -j 0 --invalidation-mode unchecked-hash -s $root -p / -x "$unused" \
     "$root/usr/lib/$interpreter" "$root$packages" || true
 fi
-python3 sbom.py $root "$root$packages" package-lock.json >$root/usr/share/visualgriddev/sbom.cdx.json
+"$interpreter" sbom.py $root "$root$packages" package-lock.json >$root/usr/share/visualgriddev/sbom.cdx.json
