@@ -174,6 +174,7 @@ def test_a_pipeline_model_has_its_task_options_and_weights(stored, monkeypatch):
 
 
 @since(6)
+@pytest.mark.filterwarnings("ignore:Trying to unpickle estimator")  # of an older scikit-learn
 def test_a_model_has_the_function_that_it_was_stored_with(stored):
     scored = Flow().inject([{"units": 3}, {"units": 50}]).predict("capped", column="guess")
     assert [row["guess"] for row in scored.output()] == pytest.approx([6, 20])

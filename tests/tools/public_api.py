@@ -107,7 +107,8 @@ def _python_object(name, value, *, constructed=True):
             getattr(value, member, None)  # a dataclass may compile the method on its first use
         attribute = inspect.getattr_static(value, member, None)
         attribute = getattr(attribute, "__func__", attribute)
-        if member.startswith("__") and member != "__init__" and inspect.isfunction(attribute):
+        is_special = member.startswith("__") and member not in ("__init__", "__annotate_func__")
+        if is_special and inspect.isfunction(attribute):
             facts.append(member)
         elif not member.startswith("_") and inspect.isfunction(attribute):
             yield f"{name}.{member}", parameter_facts(attribute)

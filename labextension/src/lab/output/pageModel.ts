@@ -9,6 +9,7 @@ import { KernelMessage, type Kernel } from '@jupyterlab/services';
 import type { JSONObject } from '@lumino/coreutils';
 import { isObject } from '../../model/entry.js';
 import type { WidgetModel } from '../../widget/model.js';
+import { preferSubshell } from '../../widget/subshell.js';
 
 const TARGET = 'vgd.canvas';
 
@@ -41,6 +42,7 @@ export class PageModel implements WidgetModel {
   constructor(private readonly kernel: Kernel.IKernelConnection) {
     this.widget_manager = { kernel };
     this.comm = kernel.createComm(TARGET);
+    preferSubshell(this.comm);
     this.comm.onMsg = message => {
       this.take(message);
     };
