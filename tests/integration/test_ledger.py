@@ -231,7 +231,7 @@ class Plant:
 
     def rows(self, table):
         """Return number and running total of each row, in the order of writing."""
-        file = sqlite3.connect(self.folder / f"{table}.db", PATIENCE_S)
+        file = sqlite3.connect(self.folder / f"{table}.db", timeout=PATIENCE_S)
         with contextlib.closing(file), contextlib.suppress(sqlite3.OperationalError):  # no table
             return file.execute("SELECT n, total FROM r ORDER BY rowid").fetchall()
         return []

@@ -93,10 +93,11 @@ function shownCommands(
     return {
       ...commands,
       run: id => {
-        commands.run(id);
-        // the palette gives the focus to a cell, whose keys cut and delete cells
+        // The closing palette gives the focus to a cell. That would close what the command
+        // opens, and the cell's keys cut and delete cells.
         setTimeout(() => {
           if (!canvas.contains(document.activeElement)) canvas.focus({ preventScroll: true });
+          commands.run(id);
         }, PALETTE_CLOSES_MS);
       }
     };
