@@ -4,6 +4,6 @@ channels:
 dependencies:
   - python=3.14
   - nodejs=26
-  - jupyterlab>=4.7,<5
+  - jupyterlab>=4.6,<5
   - ipykernel>=7.1,<8
   - pip

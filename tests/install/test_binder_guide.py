@@ -25,7 +25,7 @@ PREINSTALLED = (
     "ipykernel", "ipywidgets", "jupyter-resource-usage", "jupyter_client", "jupyter_server",
     "jupyterhub-singleuser", "jupyterlab", "nodejs", "notebook", "pip", "python",
 )  # fmt: skip
-"""These get the versions of repo2docker's lock; mirrors of conda-forge lack some of its builds."""
+"""These get the versions of repo2docker's lock, or earlier ones if a conda-forge mirror lags."""
 
 pytestmark = [
     pytest.mark.install,
@@ -46,7 +46,7 @@ def image(checkout, tmp_path_factory):
     name = f"repo2docker/buildpacks/conda/environment.py-{python}-linux-64.lock"
     lock = distribution("jupyter-repo2docker").locate_file(name)
     versions = dict(re.findall(r"/([\w-]+)-([^-/]+)-[^-/]+#", lock.read_text("utf-8")))
-    pins = [f"{name}={versions[name]}" for name in PREINSTALLED]
+    pins = [f"{name}<={versions[name]}" for name in PREINSTALLED]
     channel = ("--override-channels", "-c", "conda-forge")
     call("micromamba", "create", "-yq", "-p", folder, *channel, *pins, cwd=checkout)
     (folder / "conda-meta/history").write_text("\n", "utf-8")

@@ -9,7 +9,6 @@ The lock file installs real-time collaboration for its tests. It is off, as with
 import gc
 import os
 import sys
-import threading
 from pathlib import Path
 
 
@@ -32,11 +31,6 @@ def main() -> None:
     from jupyterlab.labapp import main as lab
 
     lab()
-    # AnyIO ends its threads with the task that began them, which does not end once a document was
-    # edited together: https://github.com/jupyterlab/jupyter-collaboration/issues/161
-    for thread in threading.enumerate():
-        if thread.name == "AnyIO worker thread":
-            thread.stop()  # type: ignore[attr-defined]
 
 
 if __name__ == "__main__":
