@@ -80,9 +80,9 @@ LOWEST = {
 
 _DATA = "numpy==2.3.2 pandas==2.3.3 plotly==5.24.1 anywidget==0.9.13 jupyterlab==4.2.5"
 EXISTING = {
-    "colab": f"{_DATA} ipykernel==6.17.1 ipython==7.34.0 ipywidgets==7.7.1 jupyter-server==2.14.0 "
-    "jupyter-client==7.4.9 traitlets==5.7.1",
-    "spyder": f"{_DATA} ipykernel==6.29.5 ipython==8.27.0 ipywidgets==8.1.2 jupyter-server==2.14.1",
+    "older": f"{_DATA} ipykernel==6.17.1 ipython==7.34.0 ipywidgets==7.7.1 jupyter-server==2.14.0 "
+    "jupyter-client==8.6.0 traitlets==5.7.1",
+    "newer": f"{_DATA} ipykernel==6.29.5 ipython==8.27.0 ipywidgets==8.1.2 jupyter-server==2.14.1",
 }
 OLDER_STACK = f"{_DATA} scipy==1.16.1 pyarrow==22.0.0 dask[dataframe]==2024.8.0"
 
