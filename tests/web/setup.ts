@@ -1,5 +1,6 @@
 /** What React Flow and CodeMirror need of a browser and jsdom lacks. */
 
+import './frames.js';
 import { cleanup, configure } from '@testing-library/react';
 import { afterEach } from 'vitest';
 import { installFeatures } from '../../labextension/src/canvas/features.js';
@@ -70,18 +71,6 @@ Object.assign(document, { elementsFromPoint: () => [] });
 
 /** The page whose properties Vitest copies to the global object. */
 declare const jsdom: { window: Window };
-
-// jsdom runs all frames from one interval, and none ever again if that starts under fake timers.
-// Lumino's signals start it so, because they keep this function. Here each frame has its own timer.
-Object.assign(globalThis, {
-  requestAnimationFrame: (draw: FrameRequestCallback) =>
-    jsdom.window.setTimeout(() => {
-      draw(performance.now());
-    }, 1000 / 60),
-  cancelAnimationFrame: (frame: number) => {
-    jsdom.window.clearTimeout(frame);
-  }
-});
 
 // React takes the priority of an update from `window.event`. It assigns that property during a
 // handler and then restores its descriptor. Vitest's setter would keep the value even so, and the
