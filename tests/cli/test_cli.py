@@ -9,7 +9,9 @@ import sys
 from pathlib import Path
 from typing import Any
 
+import psutil
 import pytest
+from waiting import wait_until
 
 from vgd_kernel.cli.main import main, make_parser, subcommands
 from vgd_kernel.model.rights import PERMISSIONS
@@ -263,6 +265,8 @@ def test_a_step_without_a_time_limit_ends_with_the_command(tmp_path, end):
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
         assert process.stdout.readline() == b"began\n"
         if end == "signal":
+            # Python does not wake for a signal that arrives just before it starts to sleep.
+            wait_until(lambda: psutil.Process(process.pid).status() == "sleeping", "the sleep")
             process.terminate()
         assert process.communicate() == (b"", b"")
     assert process.returncode == 0

@@ -166,6 +166,24 @@ def test_a_fresh_interpreter_is_unchanged(root, code):
     assert result.returncode == 0, result.stderr
 
 
+AFTER_THE_MAIN_THREAD_ENTERED_A_FOLDER = """
+import os, pyarrow, pyarrow.parquet
+from vgd_kernel.system import patches, thread_directory
+table = pyarrow.table({"key": range(50), "value": range(50)})
+pyarrow.parquet.write_to_dataset(table, "first", ["key"])  # starts all of Arrow's threads
+with patches.runs:
+    thread_directory.change("a")
+os.chdir("../b")
+pyarrow.parquet.write_to_dataset(table, "second", ["key"])
+"""
+
+
+def test_threads_of_arrow_from_before_a_run_write_to_the_current_directory(root):
+    command = (sys.executable, "-P", "-c", AFTER_THE_MAIN_THREAD_ENTERED_A_FOLDER)
+    subprocess.run(command, cwd=root, check=True)
+    assert len(list(root.glob("b/second/*/*.parquet"))) == 50
+
+
 IN_THE_WORKING_DIRECTORY = """
 import pathlib
 pathlib.Path("sales.csv").write_text("region,units\\nnorth,3\\nsouth,50\\n")

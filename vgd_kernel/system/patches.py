@@ -147,7 +147,9 @@ def make_library_paths_absolute() -> None:
     Condition: a thread gets its own working directory. Reason: they open files in their own
     threads, which keep the directory that they started in.
     """
-    _earlier_threads()
+    following = _following_threads()
+    if threading.current_thread() is threading.main_thread():
+        following.clear()  # it no longer shares its directory with any of them
     runs.apply(_path_wrapper_removal)
     normalize = getattr(sys.modules.get("polars._utils.various"), _POLARS_RESOLVER, None)
     is_loaded = hasattr(sys.modules.get("polars"), "SQLContext")
@@ -167,12 +169,12 @@ def make_library_paths_absolute() -> None:
 
 @contextmanager
 def _path_wrapper_removal() -> Iterator[None]:
-    """Remove the wrappers, unless a library has a thread that may have started in a flow's folder.
+    """Remove the wrappers, unless a library has a thread that may have a directory of its own.
 
     Such a thread cannot be ended, and would not follow the user's `os.chdir`.
     """
     yield
-    if _library_threads() <= _earlier_threads():
+    if _library_threads() <= _following_threads():
         _path_wrappers.close()
 
 
@@ -182,8 +184,8 @@ def _library_threads() -> set[Path]:
     return {each for each in Path("/proc/self/task").glob("*") if each.name not in python_threads}
 
 
-_earlier_threads = cache(_library_threads)
-"""The library threads that existed before any thread had its own working directory."""
+_following_threads = cache(_library_threads)
+"""The library threads that share the main thread's working directory, as all do at first."""
 
 
 def _anchor_argument(owner: str, method: str, name: str, anchor: Callable[[Any], str]) -> None:
