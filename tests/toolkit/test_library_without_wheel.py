@@ -29,11 +29,6 @@ def test_a_node_that_needs_it_says_which_python_to_use():
     assert "pip install" not in str(raised.value)
 
 
-def test_an_intel_mac_is_not_told_to_use_another_python(monkeypatch):
-    monkeypatch.setattr(libraries, "_IS_INTEL_MAC", True)
-    assert "no wheel for Intel Macs" in libraries.no_wheel_advice("onnxruntime")
-
-
 @pytest.mark.integration
 def test_embeddings_from_a_service_do_not_need_it():
     program = """

@@ -7,7 +7,6 @@ in a thread.
 from __future__ import annotations
 
 import contextlib
-import os
 import sys
 from functools import cache, lru_cache
 from importlib import import_module
@@ -28,10 +27,8 @@ if TYPE_CHECKING:
 _IMAGE = "_vgd_image"
 """A module that only the container images have; ``assemble.sh`` writes it."""
 
-_IS_INTEL_MAC = sys.platform == "darwin" and os.uname().machine != "arm64"
-
-_WITHOUT_WHEEL = ("onnxruntime",) if sys.version_info >= (3, 15) or _IS_INTEL_MAC else ()
-"""Libraries that the extras omit here; pyproject.toml has their markers."""
+_WITHOUT_WHEEL = ("onnxruntime",) if sys.version_info >= (3, 15) else ()
+"""Libraries that the extras omit on this version of Python; pyproject.toml has their markers."""
 
 
 def entry_points(group: str) -> list[EntryPoint]:
@@ -68,8 +65,6 @@ def no_wheel_advice(*modules: str) -> str:
     """Return advice if one of the modules is missing and no extra would install it, or else ""."""
     for name in modules:
         if name in _WITHOUT_WHEEL and not _is_installed(name):
-            if _IS_INTEL_MAC:
-                return f"{name} has no wheel for Intel Macs. Run this flow on another machine."
             return (
                 f"{name} has no wheel for Python 3.15 or later, so the extras omit it. "
                 "To use it, install VisualGridDev with Python 3.14."
