@@ -166,3 +166,18 @@ def test_a_formula_of_ordinary_values_needs_no_library(expression, expected):
     msg = {"n": 2, "room": {"name": "Küche"}, "raw": b"a", "copy": bytearray(b"a")}
     msg |= {"count": np.int64(3), "price": Decimal("1.50")}
     assert repr(evaluate(msg)) == expected
+
+
+def test_a_path_is_compiled_once_and_only_when_it_leads_through_a_list():
+    compiled = []
+
+    def compile(text):
+        compiled.append(text)
+        return _compiled_by_reference(text, None, None)
+
+    follow = jsonata_selectors.compile_selector("payload.faulty", compile)
+    assert follow({"payload": {"faulty": True}}) is True
+    assert compiled == []
+    for _ in range(2):
+        assert follow({"payload": [{"faulty": True}, {"faulty": False}]}) == [True, False]
+    assert compiled == ["payload.faulty"]

@@ -71,7 +71,8 @@ def _path(text: str, compile: Compile) -> Evaluate | None:
     keys = [key.strip() for key in text.split(".")]
     if _PATH.match(text) is None or not _KEYWORDS.isdisjoint(keys):
         return None
-    evaluate = compile(text)
+    # A path has no syntax error, so compiling can wait. It starts V8, which takes over 20 MB.
+    compiled = cache(partial(compile, text))
 
     def follow(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
         value: Any = msg
@@ -81,7 +82,7 @@ def _path(text: str, compile: Compile) -> Evaluate | None:
             elif key == "length" and isinstance(value, (bytes, bytearray)):
                 value = len(value)
             else:
-                return evaluate(msg, bindings)  # usually a list
+                return compiled()(msg, bindings)  # usually a list
         return value
 
     return follow
