@@ -291,7 +291,7 @@ def test_opcua_reads_writes_and_subscribes(home):
 
 
 def test_sqlite_runs_batches_and_prepared_statements(home):
-    home.install("node-red-node-sqlite@1.1.1", "--scripts")
+    home.install("node-red-node-sqlite@3.0.0", "--scripts")
     query = {"type": "sqlite", "mydb": "db"}
     batch = "CREATE TABLE user_table (name, surname, user_id, user)"
     by_topic, by_params = (
