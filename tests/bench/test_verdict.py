@@ -8,8 +8,8 @@ LAST = Life(2, sent=3, began_s=2, ended_s=3, killed=False)
 ALL = [(2, 1), (2, 2), (2, 3)]
 
 
-def verdict(arrived, *, lives=(LAST,), aside=()):
-    return complaints(lives, arrived, aside=aside)
+def verdict(arrived, *, lives=(LAST,), aside=(), stranded=()):
+    return complaints(lives, arrived, aside=aside, stranded=stranded)
 
 
 @pytest.mark.parametrize(
@@ -32,6 +32,14 @@ def test_what_a_killed_source_had_not_handed_over_may_be_missing_but_nothing_bef
     assert verdict([(1, 2), *ALL], lives=lives) == ["1 messages of 1 are lost, the first: 1"]
     late = verdict([(1, 1), (2, 1), (1, 2), (2, 2), (2, 3)], lives=lives)
     assert late == ["1:2 came after the newer source 2 had begun"]
+
+
+def test_what_a_frozen_worker_held_may_be_late_but_not_lost():
+    assert verdict([(2, 2), (2, 3), (2, 1)], stranded={(2, 1)}) == []
+    assert verdict([(2, 3), (2, 2), (2, 1)], stranded={(2, 1)}) == ["2:2 came first after 2:3"]
+    assert verdict([(2, 2), (2, 3)], stranded={(2, 1)}) == [
+        "1 messages of 2 are lost, the first: 1"
+    ]
 
 
 def test_two_sources_must_not_run_at_once():

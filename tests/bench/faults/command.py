@@ -19,6 +19,7 @@ def fault_rows(repetitions: int, *, quick: bool) -> Iterator[Row]:
 
     Each repetition causes all faults in a new random order while messages cross local workers. The
     figure is the time until messages pass again. A lost or reordered message fails the run.
+    Only the messages that are on their way when a sending worker freezes may arrive out of order.
     """
     taken = asyncio.run(_play_all(range(1, (1 if quick else repetitions) + 1)))
     for fault in FAULTS:

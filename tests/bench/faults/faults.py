@@ -38,11 +38,20 @@ async def _kill(trial: Trial, rng: Random) -> float:
 
 async def _freeze(trial: Trial, rng: Random) -> float:
     await trial.spare()
-    station = rng.choice(STATIONS)
+    return await freeze(trial, rng.choice(STATIONS))
+
+
+async def freeze(trial: Trial, station: str) -> float:
+    """Freeze the worker of a station until another one has taken over, and then kill it."""
     frozen = trial.pid_of(station)
     trial.signal(station, signal.SIGSTOP)
+    life = trial.lives()[-1]
+    if station != "sink":  # a frozen sender keeps the lock of its log, so nobody else can send it
+        trial.stranded |= trial.outstanding(life)
     downtime_s = await trial.goes_on()
     os.kill(frozen, signal.SIGKILL)  # as its supervisor would; the server has not started it
+    if station == "middle":  # a source may have died before it logged its last messages
+        await until(lambda: not trial.outstanding(life), "the messages of the frozen worker")
     return downtime_s
 
 

@@ -72,6 +72,7 @@ class Trial:
         folder: Working directory of the workers.
         cables: Between the workers.
         platform: The server, in this process.
+        stranded: The messages that were on their way when a sending worker froze.
     """
 
     def __init__(self, folder: Path, **cluster: Any) -> None:
@@ -79,6 +80,7 @@ class Trial:
         self._cluster = cluster
         self.cables = Cables()
         self.platform: Platform
+        self.stranded: set[Id] = set()
         self._processes = Processes(folder)
         self._port = free_port()
         self._scheduler: Popen[bytes]
@@ -191,6 +193,11 @@ class Trial:
                 self._arrived.append(((int(life), int(number)), float(sent_s), float(arrived_s)))
         return self._arrived
 
+    def outstanding(self, life: Life) -> set[Id]:
+        """Return the messages that a life had sent, and that have not arrived or been dropped."""
+        sent = {(life.id, number) for number in range(1, life.sent + 1)}
+        return sent - {id for id, _, _ in self.arrived()} - self.aside()
+
     async def goes_on(self) -> float:
         """Wait for a message that is sent from now on; return the seconds until it arrived."""
         now = monotonic()
@@ -244,6 +251,7 @@ class Trial:
                 self.lives(),
                 [id for id, _, _ in self.arrived()],
                 aside=self.aside(),
+                stranded=self.stranded,
                 overlap_s=LEASE_CHECK_S,
             )
 

@@ -30,7 +30,12 @@ class Life:
 
 
 def complaints(
-    lives: Iterable[Life], arrived: Iterable[Id], *, aside: Collection[Id], overlap_s: float = 0.0
+    lives: Iterable[Life],
+    arrived: Iterable[Id],
+    *,
+    aside: Collection[Id],
+    stranded: Collection[Id] = (),
+    overlap_s: float = 0.0,
 ) -> list[str]:
     """Return what does not hold, in words.
 
@@ -38,12 +43,14 @@ def complaints(
         lives: Of the source, by id.
         arrived: Messages as the sink got them; some may have come again.
         aside: Messages that were set aside on purpose.
+        stranded: Messages that a frozen worker may hold. They must arrive, but in any order.
         overlap_s: A life that was replaced may go on so long.
     """
     lives = sorted(lives, key=lambda life: life.id)
     found = []
     first = list(dict.fromkeys(arrived))
-    for (life, before), (other, after) in pairwise(first):
+    punctual = [id for id in first if id not in stranded]
+    for (life, before), (other, after) in pairwise(punctual):
         if other < life:
             found.append(f"{other}:{after} came after the newer source {life} had begun")
         elif other == life and after < before:
