@@ -337,6 +337,20 @@ async def test_a_query_that_a_pooler_gives_up_keeps_its_place(plant, obstacles):
 
 
 @pytest.mark.needs("postgresql", "pgbouncer")
+async def test_a_query_that_a_pooler_holds_in_an_outage_is_not_a_slow_one(plant):
+    # the pooler keeps the first query waiting, and disconnects all clients that come later
+    with pgbouncer(plant.server.url, server_login_retry=5) as pooler:
+        async with plant.running(credentials={"url": pooler.url}, timeout_s=2):
+            await first_write(plant)
+            with plant.outage():
+                await until(lambda: not pooler.admin("SHOW SERVERS"))
+                plant.send(range(1, 20))
+                await until(lambda: any(x["maxwait"] >= 3 for x in pooler.admin("SHOW POOLS")))
+                await is_reported(plant, "pooler has not responded", 19)
+            await all_arrive(plant, 21)
+
+
+@pytest.mark.needs("postgresql", "pgbouncer")
 async def test_a_lock_and_a_slow_write_differ_behind_a_full_pool(plant, obstacles):
     query = "INSERT INTO readings (n) SELECT :n FROM pg_sleep((:n = 3)::int * 600)"
     with pgbouncer(plant.server.url, default_pool_size=1) as pooler:

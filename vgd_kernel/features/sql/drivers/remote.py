@@ -36,6 +36,7 @@ from vgd_kernel.features.sql.drivers.postgres_parameters import (
 )
 from vgd_kernel.features.sql.drivers.results import ARRAY_OF, Fetched
 from vgd_kernel.features.sql.model import (
+    NO_RESPONSE,
     Database,
     ServerState,
     SqlError,
@@ -694,10 +695,14 @@ class ServerDriver(Driver):
                 cursor.execute(sql)
                 return cursor.fetchall()
 
-            # another product that speaks the protocol may lack the views
-            with contextlib.suppress(self._engine.dialect.loaded_dbapi.DatabaseError):
+            try:
                 return server_states.wait_of(session, dialect, query)
-        return None
+            except self._engine.dialect.loaded_dbapi.DatabaseError as error:
+                if not self._engine.dialect.is_disconnect(error, connection, cursor):
+                    return None  # another product that speaks the protocol may lack the views
+                # a pooler without a server ends new sessions, but may still hold the call
+                connection.invalidate()
+                return NO_RESPONSE
 
     def limit_lock_waits(self, limit_ms: int) -> None:
         if self._database.dialect == "postgresql":
