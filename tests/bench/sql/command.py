@@ -200,7 +200,8 @@ def sql_rows(repetitions: int, /, *, quick: bool) -> Iterable[Row]:
 
     Profile: For a single row, the node mainly pays for the hand-over to a thread, a transaction and
     its checks. Running on the event loop would be faster, but a slow database would then block the
-    flow.
+    flow. For 100,000 rows, both sides make a dict of each. The node pauses the garbage collector
+    meanwhile and the peer does not, so some of the peer's samples include a full collection.
     """
     from postgres_server import postgres
 

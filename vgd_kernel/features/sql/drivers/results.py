@@ -20,6 +20,7 @@ from uuid import UUID
 from vgd_kernel.features.sql.model import Database, Result, SqlError
 from vgd_kernel.features.tables.json_columns import Documents, note_of
 from vgd_kernel.features.tables.stored_times import fits_float
+from vgd_kernel.toolkit.python.garbage import without_collector
 
 _PLAIN = frozenset({int, float, str, bytes, bool, type(None), datetime})
 
@@ -226,8 +227,9 @@ class Fetched:
         shaped: Any
         as_text: set[int] = set()
         if database.output == "rows":
-            plain_rows = rows if database.engine == "sqlite" else _plain_rows(rows)
-            shaped = [dict(zip(columns, row, strict=True)) for row in plain_rows]
+            with without_collector():  # so many new dicts would start scans of the whole process
+                plain_rows = rows if database.engine == "sqlite" else _plain_rows(rows)
+                shaped = [dict(zip(columns, row, strict=True)) for row in plain_rows]
         elif database.output == "arrow":
             shaped = rows
             if isinstance(rows, list):
