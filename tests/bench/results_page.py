@@ -28,7 +28,8 @@ The figures are from one run, except where a section names its own.
 - **Machine:** {origin.machine}
 - **Peers:** {origin.peers}
 
-VGD and its peer get the same input. Clients, brokers and databases share the machine with them.
+VGD and its peer get the same input, and the same Node.js where both need one. Clients, brokers and
+databases share the machine with them.
 A figure is a median unless its method says otherwise, and *Samples* is the number of measurements
 behind it, without warm-up. Losses are in bold, and results within 5% count as about equal."""
 

@@ -1,8 +1,7 @@
-"""Node-RED and its Node.js, installed from npm into this folder (git ignores it)."""
+"""Node-RED, installed from npm into this folder (git ignores it), and the Node.js that runs it."""
 
 from __future__ import annotations
 
-import json
 import subprocess
 import sys
 from dataclasses import dataclass
@@ -10,7 +9,12 @@ from pathlib import Path
 
 import programs
 
+from vgd_kernel.services.nodejs.executable import NodeJs, find_nodejs
+
 HERE = Path(__file__).parent
+
+SAME_NODEJS = {"VGD_NODE": "node"}
+"""Gives VGD its peer's Node.js. It would otherwise prefer the older one of the extra ``nodejs``."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,14 +24,15 @@ class Installation:
     Attributes:
         node: The Node.js program.
         red: Node-RED's command line, a script for it.
-        node_version: Of Node.js.
-        version: Of Node-RED.
     """
 
     node: Path
     red: Path
-    node_version: str
-    version: str
+
+
+def nodejs() -> NodeJs:
+    """Return the Node.js on PATH, which runs both sides of a comparison."""
+    return find_nodejs("node")
 
 
 def install() -> Installation:
@@ -40,14 +45,8 @@ def install() -> Installation:
     modules = HERE / "node_modules"
     lock, done = HERE / "package-lock.json", modules / ".installed"
     if not done.is_file() or done.read_text("utf-8") != lock.read_text("utf-8"):
-        print("Installing Node-RED and Node.js 24 from npm…", file=sys.stderr)
-        # The packages' scripts are not needed, and --force is not either: only the npm that
-        # installs is older than Node-RED wants, the Node.js that runs it is not.
+        print("Installing Node-RED from npm…", file=sys.stderr)
         command = ["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"]
         subprocess.run(command, cwd=HERE, check=True)
         done.write_text(lock.read_text("utf-8"), "utf-8")
-    node = modules / ".bin" / "node"
-    red = modules / "node-red"
-    said = subprocess.run([node, "--version"], capture_output=True, text=True, check=True).stdout
-    version = json.loads((red / "package.json").read_text("utf-8"))["version"]
-    return Installation(node, red / "red.js", said.strip().removeprefix("v"), version)
+    return Installation(nodejs().path, modules / "node-red" / "red.js")

@@ -25,7 +25,7 @@ from ports import free_port
 from waiting import wait_until
 
 from nodered.flow_files import Flow
-from nodered.install import Installation
+from nodered.install import SAME_NODEJS, Installation
 
 HOST = "127.0.0.1"
 START_LIMIT_S = 120.0
@@ -114,7 +114,7 @@ class Runtime(ABC):
             link.parent.mkdir(parents=True, exist_ok=True)
             link.symlink_to(package)
         command = self.command(self._folder, self.port)
-        environment = {**os.environ, "NO_UPDATE_NOTIFIER": "1"}
+        environment = {**os.environ, **SAME_NODEJS, "NO_UPDATE_NOTIFIER": "1"}
         environment.pop("PYTHONDONTWRITEBYTECODE", None)  # pip compiles what it installs
         self.began = perf_counter()
         self._process = subprocess.Popen(
