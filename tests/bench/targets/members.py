@@ -23,6 +23,9 @@ CONVERGENCE_LIMIT_S = 240
 CALM_PACKETS = 5
 """A member sends a probe and an answer each second, and 15 more packets while it has news."""
 
+COMPLETE_MEMBERS = 20
+"""They share one event loop, where the handshakes of many more would time out and be repeated."""
+
 
 def member_rows(_: int, /, *, quick: bool) -> Iterator[Row]:
     """Members of a mesh.
@@ -37,7 +40,7 @@ def member_rows(_: int, /, *, quick: bool) -> Iterator[Row]:
     machine's cores.
 
     A worker also checks the certificate of each member once, and probes three neighbors every
-    second. A million TLS handshakes do not fit on one machine, so the last rows measure 40 complete
+    second. A million TLS handshakes do not fit on one machine, so the last rows measure 20 complete
     members in one process.
 
     Profile: Converging is limited by the two cores here. Most of the time goes to the gossip
@@ -49,7 +52,7 @@ def member_rows(_: int, /, *, quick: bool) -> Iterator[Row]:
     """
     yield from _gossip_rows(100 if quick else GOAL, quiet_s=3 if quick else 20)
     with tempfile.TemporaryDirectory(prefix="vgd-bench-") as folder:
-        yield from asyncio.run(_complete_rows(Path(folder), 8 if quick else 40))
+        yield from asyncio.run(_complete_rows(Path(folder), 8 if quick else COMPLETE_MEMBERS))
 
 
 def _loopback() -> Any:
