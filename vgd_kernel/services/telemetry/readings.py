@@ -11,20 +11,17 @@ import socket
 import sys
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
-from vgd_kernel.services.telemetry.snapshot import FixedLabels, Sample, fixed_labels
+from vgd_kernel.services.telemetry.snapshot import BUCKET_BOUNDS, FixedLabels, Sample, fixed_labels
 from vgd_kernel.system.host import CGROUP
 
 if TYPE_CHECKING:
     from vgd_kernel.engine import Run
 
 Json = dict[str, Any]
-
-_BOUNDS = (*(f"{bound:g}" for bound in LATENCY_BOUNDS_S), "+Inf")
 
 
 def read_process(cgroup: Path = CGROUP) -> dict[str, float]:
@@ -92,7 +89,7 @@ def run_samples(labels: Mapping[str, str], reading: Json) -> Iterator[Sample]:
     yield Sample("vgd_flow_queued", labels, reading["queued"])
     yield Sample("vgd_flow_queue_limit", labels, reading["queue_limit"])
     yield Sample("vgd_flow_busy_seconds_total", labels, reading["busy_s"])
-    timed = [[0] * len(_BOUNDS), *(node["buckets"] for node in nodes if node["buckets"])]
+    timed = [[0] * len(BUCKET_BOUNDS), *(node["buckets"] for node in nodes if node["buckets"])]
     buckets = [sum(counts) for counts in zip(*timed, strict=True)]
     sum_s = sum(node["sum_s"] for node in nodes)
     yield from _histogram("vgd_flow_latency_seconds", labels, buckets, sum_s)
@@ -111,16 +108,11 @@ def run_samples(labels: Mapping[str, str], reading: Json) -> Iterator[Sample]:
             yield from _histogram("vgd_node_latency_seconds", own, node["buckets"], node["sum_s"])
 
 
-@lru_cache(maxsize=2048)
-def _bucket_labels(**labels: str) -> list[FixedLabels]:
-    return [FixedLabels(labels, le=bound) for bound in _BOUNDS]
-
-
 def _histogram(
-    name: str, labels: Mapping[str, str], buckets: Sequence[int], sum_s: float
+    name: str, labels: FixedLabels, buckets: Sequence[int], sum_s: float
 ) -> Iterator[Sample]:
     bucket = sys.intern(f"{name}_bucket")  # most samples have such a name, and are grouped by it
-    for own, count in zip(_bucket_labels(**labels), buckets, strict=True):
+    for own, count in zip(labels.of_buckets, buckets, strict=True):
         yield Sample(bucket, own, count)
     yield Sample(f"{name}_sum", labels, sum_s)
     yield Sample(f"{name}_count", labels, buckets[-1])

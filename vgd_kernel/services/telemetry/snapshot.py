@@ -6,10 +6,11 @@ import math
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import cached_property, lru_cache
+from functools import cached_property
 from typing import NamedTuple
+from weakref import WeakValueDictionary
 
-from vgd_kernel.services.telemetry.metrics import METRICS, is_counter, metric_of
+from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S, METRICS, is_counter, metric_of
 
 Pairs = frozenset[tuple[str, str]]
 SeriesKey = tuple[str, Pairs]
@@ -19,6 +20,9 @@ REMEMBERED_S = 600.0
 
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
+
+BUCKET_BOUNDS = (*(f"{bound:g}" for bound in LATENCY_BOUNDS_S), "+Inf")
+"""The values of a histogram's label ``le``."""
 
 _ESCAPES = str.maketrans({"\\": r"\\", '"': r"\"", "\n": r"\n"})
 
@@ -30,11 +34,26 @@ class FixedLabels(dict[str, str]):
     def pairs(self) -> Pairs:
         return frozenset(pair for pair in self.items() if pair[1])
 
+    @cached_property
+    def of_buckets(self) -> list[FixedLabels]:
+        """The labels of each bucket of a histogram that has these labels."""
+        return [FixedLabels(self, le=bound) for bound in BUCKET_BOUNDS]
 
-@lru_cache(maxsize=32_768)
+
+# The last round's samples keep the labels alive. Each round asks for all of them in turn, so a
+# cache of limited size would lose every one as soon as it is too small.
+_labels_in_use: WeakValueDictionary[tuple[tuple[str, str], ...], FixedLabels] = (
+    WeakValueDictionary()
+)
+
+
 def fixed_labels(**labels: str) -> FixedLabels:
     """Return the same object in every round, so that its key is built and hashed only once."""
-    return FixedLabels(labels)
+    key = tuple(labels.items())
+    fixed = _labels_in_use.get(key)
+    if fixed is None:
+        fixed = _labels_in_use[key] = FixedLabels(labels)
+    return fixed
 
 
 def pairs_of(labels: Mapping[str, str]) -> Pairs:
