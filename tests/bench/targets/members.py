@@ -43,12 +43,13 @@ def member_rows(_: int, /, *, quick: bool) -> Iterator[Row]:
     second. A million TLS handshakes do not fit on one machine, so the last rows measure 20 complete
     members in one process.
 
-    Profile: Converging is limited by the two cores here. Most of the time goes to the gossip
-    library, which copies its member table as it learns of members. The later traffic is mostly an
-    exchange of that table with one other member every 30 seconds, so it grows with the mesh: about
-    0.7 GB a day for each of 1,000 members. By the figures for a pair, a worker that joins 1,000
-    others also causes about 14 MB of traffic and 5 seconds of CPU time, both sides together, to
-    check certificates. So its own view of such a mesh may take longer than 5 seconds.
+    Profile: Converging is limited by the two cores here. It takes one or two minutes on fast cores,
+    and may not finish on slow or shared ones. Most of the time goes to the gossip library, which
+    copies its member table as it learns of members. The later traffic is mostly an exchange of that
+    table with one other member every 30 seconds, so it grows with the mesh: about 0.7 GB a day for
+    each of 1,000 members. A worker that joins 1,000 others also causes a thousand times the figures
+    for a pair, both sides together, to check certificates. So its own view of such a mesh may take
+    longer than 5 seconds.
     """
     yield from _gossip_rows(100 if quick else GOAL, quiet_s=3 if quick else 20)
     with tempfile.TemporaryDirectory(prefix="vgd-bench-") as folder:

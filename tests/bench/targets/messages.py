@@ -42,6 +42,9 @@ def message_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
     once, or *mqtt in*, to which a client publishes 20,000 with QoS 1 through Mosquitto. The clock
     runs from the request to send them until the last one has been checked. The first sample does
     not count. CPU time is that of the workers.
+
+    The publisher, the broker, the server and both workers share the cores, so the rates from MQTT
+    depend most on the machine.
     """
     generated, published = (2000, 1000) if quick else (50_000, 20_000)
     with (
