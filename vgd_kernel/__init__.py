@@ -4,8 +4,6 @@ Importing this package is cheap and needs no Jupyter; the public names, includin
 features declare, are loaded when they are first used.
 """
 
-from __future__ import annotations
-
 import importlib
 import sys
 from typing import Any

@@ -5,10 +5,9 @@ classes, of which it creates some and compares hardly any. That was a quarter of
 modules that every run loads therefore use this decorator. Its classes are ordinary dataclasses.
 """
 
-from __future__ import annotations
-
 import copy
 import dataclasses
+from annotationlib import Format, get_annotations
 from typing import TYPE_CHECKING, Any
 
 _METHODS = frozenset(
@@ -70,7 +69,7 @@ def _dataclass(cls: Any = None, /, **options: bool) -> Any:
     if cls is None:
         return lambda cls: _dataclass(cls, **options)
     is_plain = cls.__bases__ == (object,) and _METHODS.isdisjoint(vars(cls))
-    has_init_variables = "InitVar" in str(cls.__annotations__)
+    has_init_variables = "InitVar" in str(get_annotations(cls, format=Format.FORWARDREF))
     if not is_plain or has_init_variables or options.keys() - _OPTIONS:
         return dataclasses.dataclass(cls, **options)
 

@@ -1,7 +1,5 @@
 """Lets a package export names without importing them, so that its small modules load quickly."""
 
-from __future__ import annotations
-
 import importlib.util
 import sys
 from types import ModuleType

@@ -4,8 +4,6 @@ Programs, configuration files and stored pickles name such paths. ``moved_module
 today's; it is read only when an old path is needed.
 """
 
-from __future__ import annotations
-
 import importlib
 import importlib.util
 import sys

@@ -1,7 +1,5 @@
 """Permission checks and decorators for handlers: Jupyter's login, Authorizer, then roles."""
 
-from __future__ import annotations
-
 import inspect
 import time
 from collections.abc import Callable

@@ -4,8 +4,6 @@ That covers the flow tab, the text editor, uploads and the REST API. The secrets
 this user's notebooks, and to that of the deployments and jobs if it is another one.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import binascii

@@ -10,8 +10,6 @@ and ``delete`` return only after their event is handled. Once a client has the r
 all servers reflect it. Undelivered reports are retried in order while this server runs.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import inspect

@@ -8,8 +8,6 @@ Data (tables, charts, results and outputs) hides only secrets. Everything else a
 that look random, unless an owner has released them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import contextlib

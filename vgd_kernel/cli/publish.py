@@ -4,8 +4,6 @@ The checks and the package's tests run against the wheel rather than the source 
 missing files. They run in separate processes, because this one may have imported an older version.
 """
 
-from __future__ import annotations
-
 import argparse
 import importlib.util
 import json

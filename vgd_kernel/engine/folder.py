@@ -14,8 +14,6 @@ run: a path that exists only there is still used, with a warning.
 
 # ruff: noqa: PTH112, PTH113, PTH117, PTH118, PTH120, PTH121, PTH207 - names stay as typed
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import copy

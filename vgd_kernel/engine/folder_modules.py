@@ -10,8 +10,6 @@ Installed packages take precedence, as they do over a worker's working directory
 also has its own `sys.path`, so that the project folders which it adds are private too.
 """
 
-from __future__ import annotations
-
 import builtins
 import importlib
 import os

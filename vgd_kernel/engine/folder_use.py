@@ -4,8 +4,6 @@ It reports problems with the input files. A *former* folder is one from which ea
 resolved paths; see `vgd_kernel.engine.folder`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

@@ -3,8 +3,6 @@
 It assembles the engine's parts, and has the methods to send to, redeploy, inspect and stop a flow.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time

@@ -4,8 +4,6 @@ This module has only protocols, which the engine implements. Nodes get external 
 the JavaScript engine, from ``ctx.service(PROTOCOL)`` (see `vgd_kernel.model.services`).
 """
 
-from __future__ import annotations
-
 from collections.abc import (
     Awaitable,
     Callable,

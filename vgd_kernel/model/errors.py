@@ -23,8 +23,6 @@ VgdError
 └── PlatformError           a bug in VGD or a broken installation
 """
 
-from __future__ import annotations
-
 import dataclasses
 import os
 import re

@@ -4,8 +4,6 @@ Node-RED's editor writes numbers as strings, leaves fields empty, and allows ``$
 environment variable anywhere. These types accept all of that and report anything else.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Callable, Iterator
 from typing import Annotated, Any, cast

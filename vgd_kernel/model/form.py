@@ -5,8 +5,6 @@ items of ``rules``. `apply_form` writes the hints into the JSON Schema, under ``
 reads them in ``labextension/src/model/schema.ts``.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict

@@ -19,8 +19,6 @@ The decorator returns the class. In a package of the entry-point group ``vgd.nod
 discovered like any other node.
 """
 
-from __future__ import annotations
-
 import importlib
 import inspect
 import re

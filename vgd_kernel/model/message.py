@@ -8,8 +8,6 @@ This module also defines `UNDEFINED` and the reserved message keys, and merges w
 results.
 """
 
-from __future__ import annotations
-
 import copy
 import sys
 from collections.abc import Callable, Iterable

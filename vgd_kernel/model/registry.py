@@ -7,8 +7,6 @@ provides Node-RED's community nodes, which have no Python class.
 The functions at the end look up a flow entry's type, role and display name.
 """
 
-from __future__ import annotations
-
 import importlib
 import inspect
 import os

@@ -5,8 +5,6 @@ it needs. Jupyter Server's Authorizer knows only the actions ``read``, ``write``
 the resource ``vgd``, so each permission also maps to one of these.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from types import MappingProxyType
 from typing import Literal

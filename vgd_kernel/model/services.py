@@ -4,8 +4,6 @@
 variables that describe a job's run are also defined here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import field
 from pathlib import Path

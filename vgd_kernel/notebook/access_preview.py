@@ -1,7 +1,5 @@
 """Previews the paths and hosts that a flow would access, for the Import and Deploy dialogs."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -3,8 +3,6 @@
 Features add methods to both in ``notebook/run_methods.py``.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 from typing import Any

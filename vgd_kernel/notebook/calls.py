@@ -1,7 +1,5 @@
 """Request-response calls to a running flow (`LiveRun.call`), on the engine's loop."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import queue

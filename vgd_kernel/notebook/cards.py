@@ -1,7 +1,5 @@
 """HTML cards that display notebook objects: a title, key facts and a table."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from html import escape

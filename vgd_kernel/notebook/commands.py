@@ -4,8 +4,6 @@
 ``_NAME`` replaces the command NAME in a cell; features add theirs in ``notebook/commands.py``.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Mapping
 from typing import Any

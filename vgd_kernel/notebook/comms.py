@@ -1,7 +1,5 @@
 """Opens Jupyter comms in every supported version of ipykernel."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager

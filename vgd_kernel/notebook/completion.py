@@ -5,8 +5,6 @@ node names where a method takes a node, and ``%vgd`` commands. In a chain of nod
 IPython cannot follow without running it, it completes methods, parameters and choices.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

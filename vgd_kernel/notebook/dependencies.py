@@ -4,8 +4,6 @@ A node also runs in other processes, so its code must be self-contained and read
 constants as literals, then functions and classes with their own dependencies.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import contextlib

@@ -7,8 +7,6 @@ canvas. Sessions are keyed by path, so reloaded and additional pages see the sam
 edit, and only updates which nodes are marked as stale.
 """
 
-from __future__ import annotations
-
 import logging
 import threading
 from collections.abc import Callable, Mapping

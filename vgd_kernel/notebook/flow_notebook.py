@@ -4,8 +4,6 @@ The Jupyter server does not import the notebook layer, so it runs this module as
 reads the arguments of `notebook_for` as JSON, and prints the ``notebook`` or an ``error``.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Caches the frames sent to a canvas, to replay them to views that open later."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping
 from typing import Any

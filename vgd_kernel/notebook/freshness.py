@@ -3,8 +3,6 @@
 It reports the stale nodes and the reused results to the canvas.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Support for Voila and marimo, which show a live canvas but cannot save its changes."""
 
-from __future__ import annotations
-
 import sys
 import threading
 from contextlib import suppress

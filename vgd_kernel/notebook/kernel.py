@@ -1,7 +1,5 @@
 """The kernel of the kernelspec ``vgd``: IPython with this package's names and magics loaded."""
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`LiveDebugger`: the notebook API for the breakpoints and stepping of a live run."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from vgd_kernel.engine.debugging.debugger import Breakpoint, Debugger, HeldMessage

@@ -1,7 +1,5 @@
 """The engine's thread: a separate asyncio loop, so that flows keep running between cells."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import threading

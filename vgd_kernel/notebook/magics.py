@@ -1,7 +1,5 @@
 """Registers the ``%vgd`` and ``%%flow`` magics and tab completion with IPython."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from vgd_kernel.feature import extended

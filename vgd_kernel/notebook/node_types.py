@@ -1,7 +1,5 @@
 """The decorator that defines node types in a notebook: ``@vgd.node`` and ``@flow.node``."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, overload
 

@@ -3,8 +3,6 @@
 They return exactly what was sent, or raise an error. Read a `Retention` on the engine's thread.
 """
 
-from __future__ import annotations
-
 import json
 import keyword
 import re

@@ -5,8 +5,6 @@ with `Flow.run`, so this module has to identify the caller. A plain script uses 
 place to develop a flow. Every run that uses them reports that on standard error.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import logging

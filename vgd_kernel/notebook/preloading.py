@@ -5,8 +5,6 @@ cell's own imports, and a cell waits for one library at most. That thread also l
 process, which some libraries need; see `load_on_lasting_thread`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from functools import cache
 from itertools import chain

@@ -1,7 +1,5 @@
 """Keeps the tables that steps had produced before an edit, for the data panel's *Changes*."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Opens the revision store, and displays revisions and diffs in a notebook."""
 
-from __future__ import annotations
-
 import html
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """`RowsBySource`, the result of `NodeRef.source_rows`."""
 
-from __future__ import annotations
-
 import html
 from collections.abc import Sequence
 from typing import Any

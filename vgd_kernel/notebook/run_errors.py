@@ -1,7 +1,5 @@
 """Builds the error that a caller gets for a failed step, with the traceback of the user's code."""
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Mapping, Sequence
 from typing import Any

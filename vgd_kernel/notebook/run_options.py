@@ -1,7 +1,5 @@
 """Assembles the services and limits of a run in this process."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, Literal

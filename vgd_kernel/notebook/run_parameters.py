@@ -3,8 +3,6 @@
 Most flows have no parameters, and a script starts sooner without the modules that handle them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Prints the warnings of a run for a caller that has no canvas to show them."""
 
-from __future__ import annotations
-
 import atexit
 import logging
 from collections import deque

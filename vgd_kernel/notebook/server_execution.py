@@ -5,8 +5,6 @@ therefore announces each cell in a silent request (``lab/cell/serverExecution.ts
 arrives, its request gets the metadata that the page would have sent; see `drawn.notebook`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

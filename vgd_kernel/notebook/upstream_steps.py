@@ -5,8 +5,6 @@ sends its retained output, and the search ends there. Table steps are the except
 and find their results in the cache, which also notices a file that has changed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial

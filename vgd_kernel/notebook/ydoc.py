@@ -5,8 +5,6 @@ shows its error. The server saves a room whenever it is opened, so an unedited f
 bytes and an edited one keeps its style (`vgd_kernel.model.document.file_style`).
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

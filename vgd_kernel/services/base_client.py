@@ -1,7 +1,5 @@
 """The blocking REST client for a Jupyter server with VGD; it sends and returns JSON."""
 
-from __future__ import annotations
-
 import datetime
 import json
 import logging

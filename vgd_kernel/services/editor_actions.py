@@ -3,8 +3,6 @@
 The admin API and the player of recorded Node-RED cases share them, so the cases test the API.
 """
 
-from __future__ import annotations
-
 import logging
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Remembers the files that a batch has read, so that `Flow.output` can report a later change."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Awaitable, Callable

@@ -6,8 +6,6 @@ missed edit, a changed variable or a node that modifies its input cannot cause a
 The copies of tables share the memory that only table nodes have seen (`sealed_memory`).
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import threading

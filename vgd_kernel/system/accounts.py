@@ -5,8 +5,6 @@ has closed has no inode and may be listed as root's, although the data that it s
 read. Such a socket has no account here.
 """
 
-from __future__ import annotations
-
 import socket
 import struct
 from contextlib import suppress

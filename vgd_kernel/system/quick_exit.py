@@ -11,8 +11,6 @@ The collections are skipped only if both of these hold after the last exit handl
 Only Linux lists the descriptors of a process in the way that this needs.
 """
 
-from __future__ import annotations
-
 import atexit
 import gc
 import io

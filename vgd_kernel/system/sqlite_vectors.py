@@ -9,8 +9,6 @@ any error::
 Such an alias is given another name before the statement runs.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

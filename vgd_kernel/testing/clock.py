@@ -1,7 +1,5 @@
 """A virtual clock that advances only when a test moves it."""
 
-from __future__ import annotations
-
 import asyncio
 import heapq
 import itertools

@@ -1,7 +1,5 @@
 """The default services for tests: JavaScript, Node.js and variable snapshots."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from vgd_kernel.model.services import JavaScriptFactory

@@ -1,7 +1,5 @@
 """`FakeContext`: tests a node without an engine, by recording its actions in virtual time."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import random

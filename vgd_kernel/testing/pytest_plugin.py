@@ -4,8 +4,6 @@ Each case in a flow file below the test paths becomes a separate test. To always
 ``pytest_plugins = ["vgd_kernel.testing.pytest_plugin"]`` to a ``conftest.py``.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Replays a recording's inputs against a flow in virtual time, and compares two recordings."""
 
-from __future__ import annotations
-
 import time
 from dataclasses import replace as with_changes
 

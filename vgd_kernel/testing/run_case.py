@@ -3,8 +3,6 @@
 It also provides the stubs that replace nodes during a test.
 """
 
-from __future__ import annotations
-
 import asyncio
 import html
 import time

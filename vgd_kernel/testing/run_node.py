@@ -1,7 +1,5 @@
 """Runs one node in isolation on the real engine, and collects its outputs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any

@@ -4,8 +4,6 @@ It lists the Debian and Python packages, and the npm packages that the wheel may
 scanner would miss the latter, because no manifest inside the image names them.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sys

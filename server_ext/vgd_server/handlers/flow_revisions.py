@@ -1,7 +1,5 @@
 """REST routes that commit, list, read and move a flow file's revisions, numbered from 1."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from dataclasses import asdict

@@ -6,8 +6,6 @@ replaced (`closures.routed`) to call `Interception.send`, and each input is boun
 Tracing uses the same mechanism, with or without hooks (`tracer`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Records a run's deliveries and context changes through hooks; costs nothing while off."""
 
-from __future__ import annotations
-
 import itertools
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping

@@ -4,8 +4,6 @@ Source: Node-RED, ``Node.prototype.send``. Only the first message of a call is s
 Messages without an ID get the ID of the first message that has one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Any
 

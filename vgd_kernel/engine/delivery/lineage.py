@@ -5,8 +5,6 @@ an ID (split, a source, a function that returns a new message) is it recorded in
 which takes about 0.3 us. For the nodes that one ID passed through, see `Recording.path`.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextvars import ContextVar

@@ -10,8 +10,6 @@ In a flow with a node that recognizes the branches of a message by its id (``mat
 first message of each output keeps the id. Node.js numbers its own nodes' messages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any, Protocol
 

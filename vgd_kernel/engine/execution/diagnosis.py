@@ -1,7 +1,5 @@
 """Finds a run's faults, its waiting nodes, and the failed nodes that block a message's path."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Any

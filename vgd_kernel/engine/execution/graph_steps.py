@@ -10,8 +10,6 @@ being sent. If that step has ended, the result enters no thread. Output without 
 from a timer, is matched by ID, or else goes to the only open step.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict, deque
 from collections.abc import Awaitable, Callable, Mapping, Sequence

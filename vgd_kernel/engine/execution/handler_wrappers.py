@@ -4,8 +4,6 @@ The wrappers add async tasks, batching, taps, completion reports, and the messag
 Node-RED's switch node.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import logging

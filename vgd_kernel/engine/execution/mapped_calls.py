@@ -1,7 +1,5 @@
 """`MappedCall`: one call of ``map()``, whose timeout does not count the time in queues."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator, Iterator

@@ -10,8 +10,6 @@ Ports are observed only while a message is followed, and none is followed unless
 such an end. Other flows pay one lookup for each call, and nothing for a hop.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Container, Sequence
 from functools import partial

@@ -3,8 +3,6 @@
 It also answers a node's queries about the run, such as which nodes are upstream or still working.
 """
 
-from __future__ import annotations
-
 from collections.abc import (
     Awaitable,
     Callable,

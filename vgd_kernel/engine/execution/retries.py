@@ -6,8 +6,6 @@ traced back to its clone. The delay is a timer of the node: it keeps the run and
 waiting, and a stop cancels it.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Sequence
 

@@ -5,8 +5,6 @@ two that each begin with *read table*, are matched in order of arrival. All look
 because a step may hold very many rounds.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import field

@@ -6,8 +6,6 @@ below it except hidden files. No rule covers the platform's state or settings.
 
 # ruff: noqa: PTH111 - these functions never raise
 
-from __future__ import annotations
-
 import contextlib
 import ipaddress
 import os

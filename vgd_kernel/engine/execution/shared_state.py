@@ -4,8 +4,6 @@ Also implements the ``ctx`` methods that use it, such as ``ctx.parallel``, which
 messages concurrently and can cancel each of them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections import OrderedDict

@@ -1,7 +1,5 @@
 """Describes a node's upstream nodes: their wiring, and whether they work."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import replace
 from functools import partial

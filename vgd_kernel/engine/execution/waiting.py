@@ -11,8 +11,6 @@ code. Otherwise the branches only share the step, and it runs for each distinct 
 Nothing polls, and no task waits. The run calls the step whenever some work has ended.
 """
 
-from __future__ import annotations
-
 from collections import OrderedDict
 from collections.abc import Collection
 from functools import cache

@@ -4,8 +4,6 @@ Batches take turns, and their steps restart before each one. So no table, sectio
 batch can reach the next, whatever the steps hold, while the canvas still shows their data.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Collection
 

@@ -4,8 +4,6 @@ The other nodes keep their inboxes, so no queued message is lost, and their port
 if necessary. Flow and global contexts are preserved.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Collection, Iterable, Mapping

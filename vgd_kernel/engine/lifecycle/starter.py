@@ -3,8 +3,6 @@
 It also finds the node that owns a queued handler, and handles a subflow's status output.
 """
 
-from __future__ import annotations
-
 from collections import ChainMap
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import replace

@@ -5,8 +5,6 @@ because a device group needs it inside such fields, and no Node-RED flow can hav
 recognized by their names, so that the rule holds for community nodes too.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple

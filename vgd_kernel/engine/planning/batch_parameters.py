@@ -5,8 +5,6 @@ may be code, a query or a whole path, so free text replaces it only if the node'
 field in ``free_text_fields``.
 """
 
-from __future__ import annotations
-
 import secrets
 from collections.abc import Collection, Mapping
 from dataclasses import replace

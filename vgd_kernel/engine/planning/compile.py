@@ -5,8 +5,6 @@ Compilation is pure and starts nothing. Invalid nodes are left out of the plan a
 Two analyses of a plan are here too: its sandbox policy, and the nodes that only read messages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Container, Iterable, Mapping
 from dataclasses import replace
 from functools import cached_property

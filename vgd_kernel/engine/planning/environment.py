@@ -5,8 +5,6 @@ lazily. Source: Node-RED, ``getSetting`` of ``Flow``, ``Group`` and ``Subflow``,
 ``evaluateEnvProperties`` in ``flows/util.js``.
 """
 
-from __future__ import annotations
-
 import json
 import logging
 import operator

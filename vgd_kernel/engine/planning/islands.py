@@ -6,8 +6,6 @@ one. Node-RED's own code runs the core nodes of an island. A node stays in Pytho
 it, or lacks something that the run promises for it (`Guarantees`).
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Container, Iterator, Mapping

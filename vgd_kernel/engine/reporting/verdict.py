@@ -5,8 +5,6 @@ start or still waits for an input, or if an error reached neither a *catch* node
 code that read the logs. Disabled nodes and branches that were not taken do not count.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Literal
 

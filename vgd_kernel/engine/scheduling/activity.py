@@ -1,7 +1,5 @@
 """Tracks a run's tasks and pending timers, to detect when the run is idle."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Callable, Collection, Coroutine, Hashable, Mapping

@@ -23,8 +23,6 @@ A barrier only observes that work has finished. `custody` decides whether a sour
 acknowledged, because it knows about canceled tasks and messages that nodes hold (delay, join).
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import sys

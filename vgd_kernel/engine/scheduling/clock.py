@@ -1,7 +1,5 @@
 """The engine's `Clock` protocol, and its implementation on the asyncio event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import heapq
 import itertools

@@ -6,8 +6,6 @@ Rewiring a port therefore adds no cost per hop. Benchmark every change here: `on
 of a hop, and `forward` that of a pass-through node.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from types import CellType, FunctionType
 from typing import Any, cast

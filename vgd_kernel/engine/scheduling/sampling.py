@@ -12,8 +12,6 @@ A node's total cost is extrapolated: a timed chunk represents all deliveries sin
 The total time spent on the queue is exact (`Scheduler.busy_s`).
 """
 
-from __future__ import annotations
-
 import random
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Sequence

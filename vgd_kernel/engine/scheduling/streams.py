@@ -5,8 +5,6 @@ same as if all had been queued together: the remainder is one queue entry behind
 and replaces itself with the next batch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from itertools import islice
 from typing import Any

@@ -3,8 +3,6 @@
 A callback therefore has the same ordering, error routing and time limit as a handler.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Collection, Sequence
 from itertools import repeat

@@ -7,8 +7,6 @@ stores, a scan covers only the keys that were set, or read as containers, since 
 In a run with `Custody`, held and pending messages are stored one row each (`HeldLog`).
 """
 
-from __future__ import annotations
-
 import logging
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping

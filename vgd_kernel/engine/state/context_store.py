@@ -5,8 +5,6 @@ all named stores. Values are passed by reference, as in Node-RED. Source: Node-R
 ``runtime/lib/nodes/context``.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Generator, Iterable, Mapping, Sequence
 from functools import lru_cache, partial

@@ -9,8 +9,6 @@
 explicitly. Any other scheme names a protocol that a package provides.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from urllib.parse import urlsplit

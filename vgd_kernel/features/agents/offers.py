@@ -4,8 +4,6 @@ An *offer* node names the nodes that it offers. Each call becomes a message that
 and comes back to the offer by a *link out* node in return mode, also after a restart.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal, Protocol, runtime_checkable

@@ -3,8 +3,6 @@
 Every result is a list, so that the results of a deployment's replicas can be concatenated.
 """
 
-from __future__ import annotations
-
 import inspect
 from typing import Any
 

@@ -7,8 +7,6 @@ A *chat model* node shares a `ModelClient`::
     msg["payload"], msg["usage"] = reply.text, reply.usage.to_json()
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol, get_args, runtime_checkable

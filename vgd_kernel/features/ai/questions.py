@@ -1,7 +1,5 @@
 """Inspection queries that list, inspect, retry and rewind the threads of a run's graphs."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Registers the run services for language models, their cached answers, and graphs."""
 
-from __future__ import annotations
-
 from vgd_kernel.features.ai.chat_models import ChatModels
 from vgd_kernel.features.ai.graph_model import Graphs, GraphSettings
 from vgd_kernel.features.ai.rows.account_cache import cache_file

@@ -1,7 +1,5 @@
 """Settings of model nodes that work row by row."""
 
-from __future__ import annotations
-
 from pydantic import BaseModel, ConfigDict, Field
 
 

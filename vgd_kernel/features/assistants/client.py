@@ -1,7 +1,5 @@
 """`Client` methods that read and edit the flows that are open in JupyterLab."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from vgd_kernel.features.assistants.settings import PAGE_TIMEOUT_S

@@ -4,8 +4,6 @@ The agent runs in a flow of its own, with only its model and its tools. A model 
 writes the arguments of the editing tool as its answer instead.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import json

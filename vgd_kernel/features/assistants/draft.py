@@ -3,8 +3,6 @@
 An edit consists of nodes to add or change, and nodes to remove.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field

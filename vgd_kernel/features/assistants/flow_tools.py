@@ -1,7 +1,5 @@
 """Tools for models to read and edit a flow, on a server (``vgd mcp``) or a draft (Assistant)."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Annotated, Any, Protocol

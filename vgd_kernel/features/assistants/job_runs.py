@@ -1,7 +1,5 @@
 """Runs jobs for the tools of ``vgd mcp``, and describes their runs briefly enough for a model."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from contextlib import ExitStack, suppress

@@ -1,7 +1,5 @@
 """The tools of ``vgd mcp`` that schedule flows and notebooks, manage jobs and read their runs."""
 
-from __future__ import annotations
-
 import posixpath
 import threading
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Filters model input: it never includes secrets, and includes flow data only with consent."""
 
-from __future__ import annotations
-
 import builtins
 import re
 from collections.abc import Iterable, Iterator, Mapping

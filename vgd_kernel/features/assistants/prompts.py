@@ -1,7 +1,5 @@
 """Builds the Assistant's prompts. Variable parts come last, so that servers cache the rest."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

@@ -1,7 +1,5 @@
 """REST routes that relay requests to a user's open canvases, over each page's WebSocket."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 from uuid import uuid4

@@ -1,7 +1,5 @@
 """The tools of ``vgd mcp`` that run, retry and backfill jobs, and read the map of datasets."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from typing import Annotated, Any

@@ -1,7 +1,5 @@
 """Settings of the Assistant (the ``[assistant]`` table), which select its chat model."""
 
-from __future__ import annotations
-
 from pydantic import BaseModel, ConfigDict, Field
 
 PAGE_TIMEOUT_S = 90.0

@@ -5,8 +5,6 @@ server therefore enforces permissions and writes the audit log; hiding a tool on
 request.
 """
 
-from __future__ import annotations
-
 import asyncio
 import functools
 import inspect

@@ -1,7 +1,5 @@
 """`Client` methods for the audit log."""
 
-from __future__ import annotations
-
 from vgd_kernel.services.base_client import BaseClient, Json
 
 

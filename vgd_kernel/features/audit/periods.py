@@ -4,8 +4,6 @@
 now. Phrases are parsed as naive wall-clock times, which `bounds` interprets in the local zone.
 """
 
-from __future__ import annotations
-
 import contextlib
 import math
 import re

@@ -1,7 +1,5 @@
 """REST routes that read the audit log, and `FlowWatch`, which records flow file changes in it."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 

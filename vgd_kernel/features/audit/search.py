@@ -1,7 +1,5 @@
 """Searches the audit log: filters entries, verifies their hashes and formats them. No I/O."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections import deque

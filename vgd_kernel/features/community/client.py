@@ -1,7 +1,5 @@
 """The `Client` methods for managing installed node packages."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

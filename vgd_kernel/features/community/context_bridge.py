@@ -1,7 +1,5 @@
 """Lends context values to Node.js, and gets them back on demand and after a crash."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import threading

@@ -6,8 +6,6 @@ secret store, and applies for as long as the node is deployed with the same orig
 A copy in the node's state, encrypted with those originals, follows a replica to another machine.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import time

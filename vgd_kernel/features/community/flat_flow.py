@@ -5,8 +5,6 @@ tab. Python decides what restarts: a restarted node gets a new ``_vgd.start``, w
 as a change. This module does no I/O.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Tracks the nodes and pending messages in Node.js, and finds the cause of its crashes."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 import re

@@ -5,8 +5,6 @@ both directions, so long polling and server-sent events work. A request that Exp
 comes back, and continues in Python.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

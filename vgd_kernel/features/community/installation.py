@@ -7,8 +7,6 @@ include it in the Python environment. An offline machine needs a copy of that fo
 ``node_red_dir`` setting.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Mapping
 from dataclasses import field

@@ -1,7 +1,5 @@
 """Parses the literal values in JavaScript source without running it. No I/O."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Sequence

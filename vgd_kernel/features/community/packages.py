@@ -4,8 +4,6 @@ Forms are scripts, so Node.js evaluates them (``scripts/describe.js``). The resu
 file per package version, so later palette loads do not start Node.js.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -1,7 +1,5 @@
 """REST routes of the palette manager, for the packages of this server's user or space."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from typing import Any

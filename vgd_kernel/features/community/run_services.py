@@ -1,7 +1,5 @@
 """Tells a run whether Node-RED's runtime is available for function nodes, and if not, why."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from vgd_kernel.model.catalog.community import NodeRedRuntime

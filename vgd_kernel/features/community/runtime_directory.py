@@ -1,7 +1,5 @@
 """The temporary files, sockets and HTTP routes of one run's Node.js sidecar."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import tempfile

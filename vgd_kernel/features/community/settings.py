@@ -1,7 +1,5 @@
 """Settings of the palette manager."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from pydantic import BaseModel, ConfigDict, field_validator

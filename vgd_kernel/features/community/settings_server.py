@@ -4,8 +4,6 @@ It is separate from the one that runs flows, because logins must work while flow
 it is down, every request that needs it is refused.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import logging

@@ -1,7 +1,5 @@
 """Applies the messages, statuses, errors and logs from Node.js nodes to the Python run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any, get_args

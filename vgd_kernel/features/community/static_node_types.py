@@ -3,8 +3,6 @@
 The result has the same shape as that of ``scripts/describe.js``, without computed values.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

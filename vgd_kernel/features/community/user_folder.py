@@ -1,7 +1,5 @@
 """Finds the Node-RED user directory that a flow file belongs to, and the nodes in it."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """Node-RED runtime settings and package rules from a user's ``settings.js``; no I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import field

@@ -1,7 +1,5 @@
 """Registers the HTTP routes of Node-RED's runtime (from ``scripts/web.js``) on the flows' port."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Iterable, Iterator, Sequence

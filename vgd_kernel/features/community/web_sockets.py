@@ -1,7 +1,5 @@
 """Passes WebSocket connections to Node.js, or relays each message where that is impossible."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import socket

@@ -6,8 +6,6 @@ A worker with a data directory also finds the record of its previous process, an
 server on any machine. This needs Linux; elsewhere the record is empty.
 """
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import mmap

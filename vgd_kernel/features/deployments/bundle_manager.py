@@ -1,7 +1,5 @@
 """Locks a revision's Python environment at deploy time, stores it, and supplies it to workers."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from pathlib import Path

@@ -9,8 +9,6 @@ one of `SLOTS` slots, and a hidden *shift* node sends the lowest slots to the ca
 revision retains its replicas and state, so a rollback only moves the slots back.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace

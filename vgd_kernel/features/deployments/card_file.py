@@ -4,8 +4,6 @@ Importing Dask and registering with its scheduler take longer than the rest of a
 and flows need neither. The card contains a token, so only its owner may read the file.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

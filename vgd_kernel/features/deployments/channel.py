@@ -1,7 +1,5 @@
 """Length-prefixed JSON frames over a stream, used by both ends of a server-worker link."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

@@ -6,8 +6,6 @@ failing, ``starting`` until every source has connected or failed, and ``busy`` w
 blocks one of its workers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 

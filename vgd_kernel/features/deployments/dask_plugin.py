@@ -4,8 +4,6 @@ Dask still owns their processes, with the drawbacks that `preload` lists. Users 
 path, so it must stay here.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import AsyncExitStack
 from typing import Any

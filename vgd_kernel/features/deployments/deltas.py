@@ -6,8 +6,6 @@ ones. Otherwise, as after a reconnect or a lost answer, the answer is complete. 
 no ``known`` and older workers ignore it, so their reports are always complete.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 Json = dict[str, Any]

@@ -4,8 +4,6 @@ They are part of a revision, so they roll out and roll back with it. A stored re
 references into the secret store, and the order for a device resolves only that device's own.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Mapping

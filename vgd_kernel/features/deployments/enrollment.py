@@ -8,8 +8,6 @@ the same key, so it does not count as another use of the token.
 The same endpoint renews the certificate of a worker that was offline (`Authority.renew_absent`).
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import contextlib

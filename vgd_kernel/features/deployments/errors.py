@@ -1,7 +1,5 @@
 """Exception classes for deployments and workers."""
 
-from __future__ import annotations
-
 from vgd_kernel.model.errors import FlowError, WorkerLostError
 
 

@@ -1,7 +1,5 @@
 """Checks for shared context and dynamic link calls, which do not work across partitions."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any

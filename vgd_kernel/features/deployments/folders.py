@@ -3,8 +3,6 @@
 Also warns if a worker is too old to use that folder.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from vgd_kernel.engine.folder import ANY_ACCESS, APPENDING, READING, RunFolder

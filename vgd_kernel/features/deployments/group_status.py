@@ -1,7 +1,5 @@
 """Summarizes the instances of a deployment that runs on each device of a group. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, Literal
 

@@ -1,7 +1,5 @@
 """Identifies a machine by hardware IDs, which a clone of its disk does not share."""
 
-from __future__ import annotations
-
 import hashlib
 from pathlib import Path
 

@@ -6,8 +6,6 @@ libzmq's own thread greets every connection without the GIL. Only a running proc
 for a frozen one, the system accepts the connection and nothing follows.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import socket

@@ -18,8 +18,6 @@ the server expects.
 A proxy may close the connection of a device, so there the server has to release the lease.
 """
 
-from __future__ import annotations
-
 import math
 
 from vgd_kernel.features.deployments.uplink.heartbeat_intervals import PACES

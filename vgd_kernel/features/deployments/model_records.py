@@ -3,8 +3,6 @@
 A revision only stores its record. The feature that registers here defines what is in it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable
 from typing import Protocol

@@ -4,8 +4,6 @@ Paths are POSIX strings. Those below the server's root folder are relative to it
 valid when the whole project is moved or restored elsewhere. Others are absolute.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from pathlib import PurePath, PurePosixPath

@@ -1,7 +1,5 @@
 """Sends a server the secrets that were moved from a flow file into the local secret store."""
 
-from __future__ import annotations
-
 import contextlib
 from http import HTTPStatus
 from pathlib import Path

@@ -17,8 +17,6 @@ replies on open connections (*tcp out*, *websocket out*) runs wherever they are 
 finds the one that ``msg._session`` names.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Any

@@ -9,8 +9,6 @@ context. ``vgd check`` reports where that matters.
 are needed. Comments and disabled nodes are omitted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any

@@ -17,8 +17,6 @@ Replicas with more requirements are placed first, because they have fewer option
 explains each replica that could not be placed.
 """
 
-from __future__ import annotations
-
 import heapq
 import re
 from collections import defaultdict

@@ -20,8 +20,6 @@ This module is an entry point that assembles the parts as a command does. Users 
 path, so it must stay here.
 """
 
-from __future__ import annotations
-
 import logging
 from contextlib import AsyncExitStack
 from dataclasses import replace

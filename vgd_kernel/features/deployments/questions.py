@@ -1,7 +1,5 @@
 """The run queries that report a replica's metrics for evaluating rollouts."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any

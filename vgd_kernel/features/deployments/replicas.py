@@ -8,8 +8,6 @@ A part with ``each`` has an *instance* for every device of its group instead. A 
 replica number, from `FIRST_DEVICE` on, for the life of the deployment.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal

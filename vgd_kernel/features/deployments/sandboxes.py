@@ -1,7 +1,5 @@
 """Stores, resolves and describes the sandbox of each deployment."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Deletes keys from the saved contexts of a deployment, which repairs a flow that they block."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection
 

@@ -1,7 +1,5 @@
 """The `Deployments` service, through which routes and other features manage deployments."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -5,8 +5,6 @@ same number in its new part. Flow and global context is copied there if no node 
 behind. Whatever cannot follow gets a warning.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field

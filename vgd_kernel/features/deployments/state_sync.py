@@ -11,8 +11,6 @@ its worker's disk needs no confirmation, and waits for one only while the server
 Nor does it wait for a slow or cut link: its changes are merged until the link takes them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import contextlib

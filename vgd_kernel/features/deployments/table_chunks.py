@@ -1,7 +1,5 @@
 """Serializes held messages that contain arrays or tables, to save and restore a replica's state."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, NoReturn
 

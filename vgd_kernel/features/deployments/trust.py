@@ -5,8 +5,6 @@ port. Only a worker that was offline until its certificate expired contacts an e
 (`vgd_kernel.features.deployments.worker.renewal`).
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

@@ -1,7 +1,5 @@
 """Worker health metrics (load, memory, latency, throughput), and the loop that polls them."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

@@ -4,8 +4,6 @@ It lists the needed and the installed modules, and renames node types so that a 
 as the server does.
 """
 
-from __future__ import annotations
-
 import contextlib
 import pkgutil
 import sys

@@ -1,7 +1,5 @@
 """`Client` methods for devices."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from vgd_kernel.services.base_client import BaseClient, Json, url_path

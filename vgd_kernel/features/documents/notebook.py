@@ -1,7 +1,5 @@
 """`VectorStore`: the notebook API to fill, search and query a vector store file with SQL."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import cached_property
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The on-disk LRU cache, and the `EdgeFiles` service that opens cache and outbox files."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ Nodes get it from ``ctx.service(EdgeFiles)``. The methods of `Queue` and `Cache`
 call them in a thread.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from pathlib import Path

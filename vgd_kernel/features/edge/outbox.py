@@ -5,8 +5,6 @@ items are migrated when the queue is opened. The queue never reads the clock, so
 affects neither order nor content.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import logging

@@ -1,7 +1,5 @@
 """Registers the `EdgeFiles` and `EdgeTables` services for a run."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from vgd_kernel.features.edge.model import EdgeFiles

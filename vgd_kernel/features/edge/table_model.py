@@ -1,7 +1,5 @@
 """Schemas of replicated tables, and the `EdgeTables` protocol that the table node uses."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Makes a worker report its outboxes, and sync its tables once it has any."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Coroutine
 from functools import partial

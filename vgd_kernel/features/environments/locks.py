@@ -1,7 +1,5 @@
 """A lock: exact versions and the hashes of their wheels, for every platform. No I/O."""
 
-from __future__ import annotations
-
 import platform
 import sysconfig
 from collections.abc import Iterable, Mapping

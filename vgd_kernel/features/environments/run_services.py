@@ -1,7 +1,5 @@
 """Provides the package cache and the builder of Python environments to runs and workers."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from vgd_kernel.features.environments.cache import Cache

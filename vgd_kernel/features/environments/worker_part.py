@@ -1,7 +1,5 @@
 """The worker's side of `transfer`: receives files, builds environments, and cleans the cache."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 from collections.abc import Coroutine

@@ -4,8 +4,6 @@ A symptom must persist, in rounds and in seconds, so a burst does not count. Any
 neither present nor absent: a metric that vanishes neither opens nor closes an incident.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Classifies an error as caused by bad input or by a broken node. No I/O."""
 
-from __future__ import annotations
-
 import re
 from typing import Literal
 

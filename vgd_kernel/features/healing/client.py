@@ -1,7 +1,5 @@
 """Client methods for incidents, remedies and the dead-letter queue."""
 
-from __future__ import annotations
-
 from vgd_kernel.services.base_client import BaseClient, Json, url_path
 
 REMEDY_S = 60.0

@@ -4,8 +4,6 @@ Only uncaught errors count. A node is suspected only against a healthy track rec
 that of the previous revision for a new node. Rounds without messages are no evidence either way.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from vgd_kernel.features.healing.readings import NodeReading

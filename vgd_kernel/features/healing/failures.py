@@ -1,7 +1,5 @@
 """Counts the uncaught errors of a run, and holds their messages as dead letters."""
 
-from __future__ import annotations
-
 import json
 import secrets
 import textwrap

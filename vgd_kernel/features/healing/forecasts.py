@@ -4,8 +4,6 @@ The slope and its range are those of `vgd_kernel.toolkit.units.trends`. A foreca
 when even the flattest slope of the range reaches the limit soon.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Mapping, Sequence

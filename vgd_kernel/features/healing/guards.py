@@ -1,7 +1,5 @@
 """The plan phase's safety limits: orders remedies, and decides which need approval. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Literal
 

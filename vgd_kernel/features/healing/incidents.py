@@ -1,7 +1,5 @@
 """The data model of healing: symptoms, the incidents that record them, and actions."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any, Literal, NamedTuple, Self, get_args

@@ -4,8 +4,6 @@ A step with any loss is only proposed, whatever the rules allow (`guards.objecti
 counts as a loss.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Handles the ``heal.*`` requests inside a run: health reports, dead letters and remedies."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Data classes for one round's measurements of deployments and workers; None is unmeasured."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 

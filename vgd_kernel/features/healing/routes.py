@@ -1,7 +1,5 @@
 """REST routes for incidents, actions, healing rules and the dead-letter queue."""
 
-from __future__ import annotations
-
 from typing import Any, Literal
 
 from pydantic import Field

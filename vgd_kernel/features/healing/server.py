@@ -1,7 +1,5 @@
 """Sets up the healing service in a server."""
 
-from __future__ import annotations
-
 from vgd_kernel.app import Hooks, Platform
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.store.state import StateTable

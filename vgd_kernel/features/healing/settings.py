@@ -1,7 +1,5 @@
 """Settings of the healing service."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from pydantic import BaseModel, ConfigDict, Field

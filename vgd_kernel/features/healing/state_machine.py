@@ -14,8 +14,6 @@ without measurements decides nothing. Durations are sums of the rounds' lengths,
 wall clock changes only the displayed times. A deployment with a rollout in progress is left alone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import assert_never

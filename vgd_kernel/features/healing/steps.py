@@ -6,8 +6,6 @@ A builder returns None where its remedy does not apply. A step is *safe* if it o
 of the flow's author. `losses` adds the data that it destroys.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import assert_never

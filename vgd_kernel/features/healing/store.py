@@ -1,7 +1,5 @@
 """The tables of incidents, healing rules and dead letters."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Client methods for run history."""
 
-from __future__ import annotations
-
 from vgd_kernel.services.base_client import BaseClient, Json, url_path
 
 READING_S = 60.0

@@ -4,8 +4,6 @@ A message may fail at any node, so all messages are copied while that is cheap. 
 busier than `BUDGET` allows runs without taps, and only the message at the failed node is recorded.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import time

@@ -1,7 +1,5 @@
 """REST routes that read the history of job runs and deployment messages, and retry a failed run."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Awaitable, Callable

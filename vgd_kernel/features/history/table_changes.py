@@ -1,7 +1,5 @@
 """Compares the tables that a node has sent in two stored runs, row by row."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any

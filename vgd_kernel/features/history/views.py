@@ -3,8 +3,6 @@
 It also turns recorded messages into pinned data, so that a run can be debugged on the canvas.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Steps of a hub restart: replaces workers, rotates tokens, and waits until workers can join."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator
 from pathlib import Path

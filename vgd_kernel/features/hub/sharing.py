@@ -4,8 +4,6 @@ A share never grants more than the recipient's role allows. A recipient cannot d
 share it further.
 """
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Collection, Iterable, Mapping
 from pathlib import PurePosixPath

@@ -1,7 +1,5 @@
 """Jupyter server hooks: follow the saves and moves of files, and adapt jupyter-scheduler."""
 
-from __future__ import annotations
-
 import contextlib
 import inspect
 from collections.abc import AsyncIterator

@@ -3,8 +3,6 @@
 It also tracks the progress of runs, reads their logs, and deletes the folders of expired runs.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import errno

@@ -4,8 +4,6 @@ A job is a notebook or a flow with parameters and a trigger. These models are th
 API, of ``vgd job --json`` and of the store.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import UTC, date, datetime
 from typing import Annotated, Any, Literal

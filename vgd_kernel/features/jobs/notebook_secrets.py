@@ -4,8 +4,6 @@ A job and its runs hold a reference in place of the entire value. A reference wo
 parameter that it was made for, so that starting a run does not allow choosing secrets.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

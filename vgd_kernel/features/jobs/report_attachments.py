@@ -1,7 +1,5 @@
 """Turns the report of a run into email attachments."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection
 from functools import partial

@@ -1,7 +1,5 @@
 """Gives a run a warning when a rollout that it has started is rejected, even after its end."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """The form that runs a job: a field for each parameter, and what its user sees of the run."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Sets up the job scheduler and its runner in a server, and migrates the secrets of old jobs."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

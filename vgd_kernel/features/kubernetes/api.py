@@ -1,7 +1,5 @@
 """An asynchronous Kubernetes API client for one namespace, with retries and backoff."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import ssl

@@ -4,8 +4,6 @@ Only ``vgd libp2p install`` installs it, never a flow. A peer reports that it is
 automatically once it is installed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import sqlite3

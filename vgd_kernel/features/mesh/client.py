@@ -1,7 +1,5 @@
 """`Client` methods for the mesh of machines."""
 
-from __future__ import annotations
-
 from vgd_kernel.services.base_client import BaseClient, Json
 
 

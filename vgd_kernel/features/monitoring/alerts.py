@@ -1,7 +1,5 @@
 """The alert service: evaluates rules on each snapshot, stores changes, and notifies."""
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """Client methods for the health of flows, recorded series and alerts."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from vgd_kernel.services.base_client import BaseClient, Json, url_path

@@ -3,8 +3,6 @@
 Each metric is a panel: counters as rates, histograms as percentiles, gauges as they are.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -11,8 +11,6 @@ Times are always written in nanoseconds. The first three names are those of the 
 node-red-contrib-influxdb.
 """
 
-from __future__ import annotations
-
 import base64
 import csv
 import io

@@ -1,7 +1,5 @@
 """Loads alerting rule files, and reloads them when they change."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Provides the tracing service to runs."""
 
-from __future__ import annotations
-
 from vgd_kernel.features.monitoring.tracing import make_tracing
 from vgd_kernel.settings import (
     Settings,

@@ -1,7 +1,5 @@
 """Sets up the metrics collector, alerts and time series recorder in a server."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

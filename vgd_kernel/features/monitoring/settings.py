@@ -1,7 +1,5 @@
 """Monitoring settings: metric retention, and export to a time series database."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from pydantic import BaseModel, ConfigDict, Field, SecretStr, field_validator

@@ -1,7 +1,5 @@
 """The tracing service, which exports spans to an OpenTelemetry back end."""
 
-from __future__ import annotations
-
 import atexit
 import logging
 import socket

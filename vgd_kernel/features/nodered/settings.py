@@ -1,7 +1,5 @@
 """Settings of ``vgd serve``: the admin API, its users, credential storage and processes."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection
 from pathlib import Path
 from typing import Annotated, Any, Literal

@@ -1,7 +1,5 @@
 """Runs one server's side of leader election: polls etcd, and acquires and renews the lease."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import logging

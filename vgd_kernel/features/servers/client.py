@@ -1,7 +1,5 @@
 """`Client` methods for servers that share their state."""
 
-from __future__ import annotations
-
 from vgd_kernel.services.base_client import POLL_S, BaseClient, Json, url_path
 
 

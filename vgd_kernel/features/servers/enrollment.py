@@ -5,8 +5,6 @@ secret only after the other side has presented a certificate from that authority
 secret's digest under a lease, and lets only one server redeem it.
 """
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import hashlib

@@ -9,8 +9,6 @@ JSON, which has one of these operations:
 - ``routes`` and ``http``: follow the routes of deployments, and forward requests (`webhooks`).
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

@@ -6,8 +6,6 @@ leadership.
 While another server leads, `Follower` keeps the local SQLite file up to date.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

@@ -1,7 +1,5 @@
 """The model service's FastAPI application: routes, authentication and Prometheus metrics."""
 
-from __future__ import annotations
-
 import asyncio
 import dataclasses
 import hmac

@@ -5,8 +5,6 @@ another one, which reports that it lacks the model and is sent the file. The rep
 without a failed request.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import uuid

@@ -1,7 +1,5 @@
 """Serves a Python function as a model."""
 
-from __future__ import annotations
-
 import ast
 import sys
 import traceback

@@ -1,7 +1,5 @@
 """`ModelService`: the HTTP server for models, with its own thread and event loop."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import secrets

@@ -4,8 +4,6 @@ A job sends one batch at a time, so that other requests run in between, and uses
 throughout.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 import uuid

@@ -1,7 +1,5 @@
 """Import from and export to MLflow: a model's folder, or a tracking server by its REST API."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Mapping

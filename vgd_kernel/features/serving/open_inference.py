@@ -5,8 +5,6 @@ dimension of every tensor is the rows. One input is the rows themselves; several
 each row, so the columns of a table can be sent by name. No extension is implemented.
 """
 
-from __future__ import annotations
-
 import math
 import uuid
 from typing import Annotated, Any

@@ -8,8 +8,6 @@ The server sets holds during a rollout and after a rollback, which restarts no n
 any. Each server polls it for the time of the last choice.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import logging

@@ -1,7 +1,5 @@
 """The registry of models: files by their content hash, and versions in SQLite beside them."""
 
-from __future__ import annotations
-
 import contextlib
 import getpass
 import hashlib

@@ -1,7 +1,5 @@
 """Implements the `Predictions` service for the ``predict`` nodes of this process."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """`TableStep`: predicts the rows of a table in chunks, and adds the results as columns."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Provides the `Databases` service to a run."""
 
-from __future__ import annotations
-
 from vgd_kernel.features.sql.model import Databases
 from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.settings import Settings

@@ -1,7 +1,5 @@
 """`SqlDatabases`, which opens the sql node's connections and imports drivers lazily."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from vgd_kernel.features.sql.drivers.confined import ConfinedConnection

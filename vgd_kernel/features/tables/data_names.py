@@ -1,7 +1,5 @@
 """The words after which generated code names the result of each table node."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Any

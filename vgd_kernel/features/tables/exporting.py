@@ -1,7 +1,5 @@
 """Writes tables and charts as standalone files, for other features. Imports pandas."""
 
-from __future__ import annotations
-
 import datetime
 from pathlib import Path
 from typing import Any

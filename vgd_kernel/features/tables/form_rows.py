@@ -3,8 +3,6 @@
 A form keeps rows that were left empty, and the values of fields that it no longer shows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

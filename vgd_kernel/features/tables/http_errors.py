@@ -1,7 +1,5 @@
 """Warns when the body of an HTTP error response is about to be taken for a table."""
 
-from __future__ import annotations
-
 from vgd_kernel.model import Context, Message
 
 

@@ -6,8 +6,6 @@ column: its type, the forms of its cells, and the text of the documents that the
 The latter are found by their row's first columns, so steps may filter and sort in between.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

@@ -4,8 +4,6 @@ It is the type of the values, such as a struct, as long as one type holds all do
 key is null there, and later documents may widen it. Otherwise, the column holds JSON text.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Sequence
 from functools import reduce

@@ -1,7 +1,5 @@
 """The protocols for writing reports and files and for storing tables, and report suffixes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import AbstractContextManager
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Packs the messages of waiting tables as plain data, in the format of wires between workers."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NoReturn
 

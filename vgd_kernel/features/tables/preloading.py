@@ -1,7 +1,5 @@
 """Loads the libraries of table steps ahead of time, in a kernel or a job's process that waits."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The local `Publishing` service: replaces output files atomically, and prints HTML to PDF."""
 
-from __future__ import annotations
-
 import contextlib
 import secrets
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """``rule``: the rules of *clean table* and *check table*, written in Python."""
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal

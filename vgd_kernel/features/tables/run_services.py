@@ -1,7 +1,5 @@
 """Gives a run the table services: `Publishing`, `Planner`, `Packing` and `TableFunctions`."""
 
-from __future__ import annotations
-
 from vgd_kernel.features.tables.model import Packing, Publishing
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.features.tables.steps.planning import Planner

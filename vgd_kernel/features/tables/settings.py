@@ -1,7 +1,5 @@
 """Settings of queries over large tables."""
 
-from __future__ import annotations
-
 from pydantic import BaseModel, ConfigDict, Field
 
 DEFAULT_LAZY_ROWS = 500_000

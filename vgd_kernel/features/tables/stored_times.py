@@ -4,8 +4,6 @@ SQLite compares times as text, so a second format would defeat unique keys, grou
 These functions are also copied into exported scripts.
 """
 
-from __future__ import annotations
-
 import re
 from decimal import Decimal
 from typing import Any

@@ -1,7 +1,5 @@
 """Detects and converts numeric columns that a few invalid cells have turned into text."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """`Client` methods that start, list, await and cancel worker upgrades."""
 
-from __future__ import annotations
-
 import base64
 import time
 from collections.abc import Callable, Mapping, Sequence

@@ -4,8 +4,6 @@ After a successful trial the old version stays as an idle parent until the next 
 the flows are interrupted only once.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import signal

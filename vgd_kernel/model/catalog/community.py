@@ -5,8 +5,6 @@ A guest has no Python class, so `GuestTypes` generates one from the files of its
 engine notifies it when nodes start or stop, and of which wires are observed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Coroutine, Iterable, Mapping
 from enum import IntEnum
 from pathlib import Path

@@ -5,8 +5,6 @@ one that the node's ``field`` names. Type names are those of JSON Schema (``stri
 ``boolean``, ``null``, ``array``, ``object``), plus ``buffer`` and ``table`` (a DataFrame).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

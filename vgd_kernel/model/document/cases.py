@@ -12,8 +12,6 @@ Time in a case is virtual, so a delay of an hour takes no time. Messages use the
 `vgd_kernel.toolkit.values.serialize`. `vgd_kernel.testing.run_case` runs a case.
 """
 
-from __future__ import annotations
-
 import contextlib
 import copy
 import datetime

@@ -7,8 +7,6 @@ canonical form stays canonical.
 The TypeScript counterpart, ``labextension/src/model/fileStyle.ts``, shares its test cases.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Sequence
 from dataclasses import replace

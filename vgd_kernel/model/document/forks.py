@@ -8,8 +8,6 @@ This happens only at forks whose branches meet again before a node with ``exactl
 wires cost nothing, and their messages are identified by ``_msgid`` alone.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import field

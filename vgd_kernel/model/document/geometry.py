@@ -4,8 +4,6 @@
 tests both. A width is estimated from the characters, so that it does not depend on a font.
 """
 
-from __future__ import annotations
-
 import math
 from typing import Literal
 

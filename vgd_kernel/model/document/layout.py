@@ -1,7 +1,5 @@
 """Automatic layout of nodes without a position: columns follow wires, rows document order."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import cache

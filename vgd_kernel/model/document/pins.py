@@ -14,8 +14,6 @@ of messages per output, in the JSON made for display, and that format is still r
 Only `with_pins` makes pins take effect, and `vgd_kernel.notebook.pinning` decides for which runs.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any

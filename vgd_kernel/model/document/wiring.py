@@ -3,8 +3,6 @@
 `Wiring` is the index of a flow's senders and receivers. Other functions order a node's senders.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from graphlib import CycleError, TopologicalSorter

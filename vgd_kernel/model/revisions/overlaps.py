@@ -4,8 +4,6 @@ The row of the other side's node moves below ours. Lower rows move with it, beca
 their inputs from top to bottom, and a group around it grows. Overlaps within one side are kept.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

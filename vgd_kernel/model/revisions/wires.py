@@ -3,8 +3,6 @@
 Merging such wires one by one would turn two steps of a chain into parallel branches, or cut it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 

@@ -1,7 +1,5 @@
 """The catch node: receives the errors of other nodes."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from pydantic import Field

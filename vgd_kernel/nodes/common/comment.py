@@ -1,7 +1,5 @@
 """The comment node: shows a note on the canvas."""
 
-from __future__ import annotations
-
 from vgd_kernel.model import Context, Node, NodeSpec, code_field
 from vgd_kernel.model.fields import Text
 

@@ -1,7 +1,5 @@
 """The complete node: reports that other nodes have finished with a message."""
 
-from __future__ import annotations
-
 from pydantic import Field
 
 from vgd_kernel.model import Context, Label, Node, NodeSpec, Receive, nodes_field

@@ -1,7 +1,5 @@
 """The debug node: shows messages."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Annotated, Any, ClassVar
 

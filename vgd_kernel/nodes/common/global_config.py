@@ -1,7 +1,5 @@
 """The global-config node: defines environment variables for the entire flow document."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """The inject node: creates messages manually, at startup, at intervals or on a schedule."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, ClassVar

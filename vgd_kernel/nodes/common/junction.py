@@ -1,7 +1,5 @@
 """The junction node: joins and splits wires, and passes messages on unchanged."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from vgd_kernel.model import Context, Node, NodeSpec, Receive

@@ -1,7 +1,5 @@
 """The link call node: sends a message to a link in node and waits for the response."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from typing import Any, ClassVar, Literal

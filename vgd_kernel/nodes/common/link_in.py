@@ -1,7 +1,5 @@
 """The link in node: receives messages from link out nodes."""
 
-from __future__ import annotations
-
 from pydantic import Field
 
 from vgd_kernel.model import Context, Node, NodeSpec, Receive

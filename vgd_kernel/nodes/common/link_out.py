@@ -1,7 +1,5 @@
 """The link out node: sends messages to link in nodes without a visible wire."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from pydantic import Field

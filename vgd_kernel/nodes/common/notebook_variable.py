@@ -1,7 +1,5 @@
 """The notebook variable node: sends a DataFrame or another value from the notebook."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, ClassVar
 

@@ -1,7 +1,5 @@
 """The sandbox node: a confinement policy for a flow or some of its nodes."""
 
-from __future__ import annotations
-
 from typing import Any, Literal
 
 from pydantic import Field

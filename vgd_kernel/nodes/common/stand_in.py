@@ -1,7 +1,5 @@
 """The stand in node: takes the place of a finished node when part of a flow runs again."""
 
-from __future__ import annotations
-
 from pydantic import Field
 
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive

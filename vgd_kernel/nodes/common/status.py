@@ -1,7 +1,5 @@
 """The status node: receives the status changes of other nodes."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from vgd_kernel.model import Context, Label, Node, NodeSpec, Receive, nodes_field

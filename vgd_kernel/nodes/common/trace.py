@@ -1,7 +1,5 @@
 """The trace node: samples messages for tracing."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from pydantic import Field

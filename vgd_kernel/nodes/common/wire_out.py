@@ -1,7 +1,5 @@
 """The hidden node that the platform inserts where a wire leads to another worker."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from vgd_kernel.model import Context, Node, NodeSpec, Receive

@@ -1,7 +1,5 @@
 """The hidden node that splits a source's traffic between two revisions."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from vgd_kernel.model import Context, Node, NodeSpec, Receive

@@ -1,7 +1,5 @@
 """Helpers for the delay node: timers, control messages and the queue length status."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from weakref import WeakSet
 

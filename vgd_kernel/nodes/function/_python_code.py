@@ -5,8 +5,6 @@ The code is the body of a function that gets ``msg`` and may ``return``, or a mo
 ``state`` and ``display``.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

@@ -1,7 +1,5 @@
 """``display(value)`` for user code: shows a value below the node, as a notebook would."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import io

@@ -1,7 +1,5 @@
 """Runs a Python node's code off the event loop: in a thread, in a process or on Dask."""
 
-from __future__ import annotations
-
 import asyncio
 import dis
 import threading

@@ -1,7 +1,5 @@
 """The change node: sets, replaces, deletes and moves properties."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from typing import Annotated, Any, ClassVar, Literal, cast

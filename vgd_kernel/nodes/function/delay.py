@@ -1,7 +1,5 @@
 """The delay node: delays messages or limits their rate."""
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping

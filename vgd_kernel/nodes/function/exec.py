@@ -1,7 +1,5 @@
 """The exec node: runs a system command."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import re

@@ -1,7 +1,5 @@
 """The function node: runs user code in JavaScript, TypeScript or Python."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from functools import cached_property, partial
 from typing import Any, ClassVar, Literal

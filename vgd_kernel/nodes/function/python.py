@@ -1,7 +1,5 @@
 """The python node: runs the user's Python code on every message."""
 
-from __future__ import annotations
-
 from typing import Literal, Self
 
 from pydantic import Field, model_validator

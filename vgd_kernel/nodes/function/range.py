@@ -1,7 +1,5 @@
 """The range node: maps a number from one range to another."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from typing import Any, ClassVar, Literal

@@ -1,7 +1,5 @@
 """The filter node: lets a message pass when its value changes, or changes enough."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Mapping
 from functools import cache, partial

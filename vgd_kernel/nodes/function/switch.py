@@ -1,7 +1,5 @@
 """The switch node: routes messages by rules."""
 
-from __future__ import annotations
-
 import datetime
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The template node: renders a Mustache template with values from the message."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from typing import Annotated, Any, ClassVar, Literal

@@ -1,7 +1,5 @@
 """The trigger node: sends a message, and a second one after a delay."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass

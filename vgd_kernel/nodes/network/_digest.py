@@ -1,7 +1,5 @@
 """Builds the header for HTTP Digest authentication (RFC 7616) in the http request node."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 import secrets

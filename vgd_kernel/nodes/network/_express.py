@@ -6,8 +6,6 @@ Source: Express 4, ``lib/response.js``; the packages cookie, etag, negotiator, e
 content-disposition.
 """
 
-from __future__ import annotations
-
 import binascii
 import datetime
 import email.utils

@@ -1,7 +1,5 @@
 """HTTP header settings of nodes, and the checksum that identifies unchanged response headers."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import MutableMapping
 from typing import Any

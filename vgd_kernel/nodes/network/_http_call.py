@@ -3,8 +3,6 @@
 That covers the URL, headers, cookies and body.
 """
 
-from __future__ import annotations
-
 import math
 import re
 import secrets

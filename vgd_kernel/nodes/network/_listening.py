@@ -1,7 +1,5 @@
 """Binds a node's listening port, and retries while the port is in use."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """The MQTT nodes' shared broker connection, with its options, actions and delivery IDs."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import ssl

@@ -1,7 +1,5 @@
 """Converts payloads, properties and topics between flow messages and MQTT."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, MutableMapping
 from typing import Any

@@ -1,7 +1,5 @@
 """TCP and TLS for nodes: a connection, a listening server and a reconnecting client."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import ssl

@@ -1,7 +1,5 @@
 """Parses ports and delimiters, and converts payloads to bytes, for the TCP and UDP nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

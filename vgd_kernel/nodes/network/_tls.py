@@ -1,7 +1,5 @@
 """Builds SSL contexts from the settings of a tls-config node."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import ssl

@@ -1,7 +1,5 @@
 """UDP sockets for nodes. As in Node-RED, the nodes of a run share one socket per port."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import socket

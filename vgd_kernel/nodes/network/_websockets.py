@@ -1,7 +1,5 @@
 """Manages the open WebSockets of a listener or client for its websocket in and out nodes."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any

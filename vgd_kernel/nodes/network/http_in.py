@@ -1,7 +1,5 @@
 """The http in node: creates a message for each HTTP request to a URL."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from contextlib import suppress

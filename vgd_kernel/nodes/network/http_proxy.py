@@ -1,7 +1,5 @@
 """The http proxy node: proxy settings for http request nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, ClassVar, Literal
 from urllib.parse import quote

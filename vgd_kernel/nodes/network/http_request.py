@@ -1,7 +1,5 @@
 """The http request node: sends an HTTP request and outputs the response."""
 
-from __future__ import annotations
-
 import re
 import ssl
 from base64 import b64encode

@@ -1,7 +1,5 @@
 """The http response node: answers an http in node's request, also with server-sent events."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """The mqtt-broker node: the connection that mqtt nodes share."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from pydantic import Field, PrivateAttr

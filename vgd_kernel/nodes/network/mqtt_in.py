@@ -1,7 +1,5 @@
 """The mqtt in node: subscribes to topics of an MQTT broker."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Any, ClassVar, Literal

@@ -1,7 +1,5 @@
 """The mqtt out node: publishes messages to an MQTT broker."""
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 from vgd_kernel.model import (

@@ -1,7 +1,5 @@
 """The tcp in node: messages from TCP connections."""
 
-from __future__ import annotations
-
 import base64
 import codecs
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """The tcp out node: sends payloads over TCP."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, ClassVar, Literal
 

@@ -1,7 +1,5 @@
 """The tcp request node: sends to a TCP server and waits for its answer."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Mapping
 from dataclasses import dataclass, field

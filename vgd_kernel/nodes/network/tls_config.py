@@ -1,7 +1,5 @@
 """The tls-config node: certificates and keys for other network nodes."""
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Iterable, Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The udp in node: messages from datagrams."""
 
-from __future__ import annotations
-
 import base64
 import errno
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The udp out node: sends payloads as datagrams."""
 
-from __future__ import annotations
-
 import asyncio
 import ipaddress
 import socket

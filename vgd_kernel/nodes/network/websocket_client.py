@@ -1,7 +1,5 @@
 """The websocket-client node: a WebSocket to a server."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Literal
 

@@ -1,7 +1,5 @@
 """The websocket in node: messages from WebSockets."""
 
-from __future__ import annotations
-
 from vgd_kernel.model import Context, Node, NodeSpec, config_field
 from vgd_kernel.model.fields import Text
 from vgd_kernel.nodes.network._websockets import WEBSOCKET_NODE

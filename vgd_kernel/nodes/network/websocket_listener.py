@@ -1,7 +1,5 @@
 """The websocket-listener node: a path that WebSocket clients connect to."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from pydantic import Field, PrivateAttr

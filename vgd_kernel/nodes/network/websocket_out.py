@@ -1,7 +1,5 @@
 """The websocket out node: sends over WebSockets."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receive, config_field

@@ -3,8 +3,6 @@
 The options, column names and quoting that the CSV writers share are also here.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterator, Mapping

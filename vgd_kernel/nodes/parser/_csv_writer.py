@@ -1,7 +1,5 @@
 """Serializes objects and lists as CSV, in RFC 4180 and legacy mode."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Protocol
 

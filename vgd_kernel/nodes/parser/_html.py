@@ -1,7 +1,5 @@
 """Selects HTML elements and extracts their content, matching Node-RED's html node."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Validates values against a JSON Schema, and reports errors in the format of Node-RED's ajv."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import Any

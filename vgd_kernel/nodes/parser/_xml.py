@@ -6,8 +6,6 @@ expat parses most documents. Those that it rejects or would read differently go 
 parser, which knows HTML entities, preserves line breaks and has its own error messages.
 """
 
-from __future__ import annotations
-
 import datetime
 import re
 from collections.abc import Callable, Mapping

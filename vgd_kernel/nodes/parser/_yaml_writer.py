@@ -1,7 +1,5 @@
 """Serializes values as YAML, matching Node-RED's output."""
 
-from __future__ import annotations
-
 import base64
 import datetime
 import math

@@ -1,7 +1,5 @@
 """The csv node: converts between CSV text and objects or arrays."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from typing import Any, ClassVar, Literal

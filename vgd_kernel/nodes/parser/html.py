@@ -1,7 +1,5 @@
 """The html node: extracts elements from an HTML document."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, ClassVar, Literal
 

@@ -1,7 +1,5 @@
 """The json node: reads and writes JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any, ClassVar, Literal
 

@@ -1,7 +1,5 @@
 """The xml node: reads and writes XML."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, ClassVar
 

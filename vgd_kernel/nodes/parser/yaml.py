@@ -1,7 +1,5 @@
 """The yaml node: reads and writes YAML."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, ClassVar
 

@@ -1,7 +1,5 @@
 """The join node: combines the messages of a sequence into one message."""
 
-from __future__ import annotations
-
 import dataclasses
 import math
 from collections import deque

@@ -1,7 +1,5 @@
 """The sort node: sorts a list or a sequence of messages."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from functools import cmp_to_key
 from typing import Any, ClassVar, Literal

@@ -1,7 +1,5 @@
 """The split node: splits a message into a sequence of messages."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Helpers for the file nodes: encodings, file names and Node-RED-compatible errors."""
 
-from __future__ import annotations
-
 import base64
 import binascii
 import codecs

@@ -1,7 +1,5 @@
 """Runs a node's file operations in a dedicated thread."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor

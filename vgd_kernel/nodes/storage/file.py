@@ -1,7 +1,5 @@
 """The file node: writes, appends to and deletes files."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from collections import deque

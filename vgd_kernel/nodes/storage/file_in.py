@@ -1,7 +1,5 @@
 """The file in node: reads files."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import re

@@ -1,7 +1,5 @@
 """The watch node: polls files and folders and reports changes."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import stat

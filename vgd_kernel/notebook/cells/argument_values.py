@@ -3,8 +3,6 @@
 It also resolves the helper names that generated code may use, such as ``msg`` and ``timedelta``.
 """
 
-from __future__ import annotations
-
 import ast
 import datetime
 import operator

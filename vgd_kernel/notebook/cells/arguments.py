@@ -1,7 +1,5 @@
 """Changes the arguments of a call, and keeps their layout, comments and variables."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Callable, Iterator, Sequence

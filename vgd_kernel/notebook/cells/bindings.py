@@ -3,8 +3,6 @@
 It also replaces the variable names that a user types into a formula with their values.
 """
 
-from __future__ import annotations
-
 import ast
 import linecache
 import re

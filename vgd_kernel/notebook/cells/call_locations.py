@@ -10,8 +10,6 @@ one, so that it can be edited and interpreted. Any other statement, such as a lo
 helper function, is *opaque*: it has one mark, and is replayed from the record.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Container, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Finds the variables and node names that a cell's code uses, and the variables that hold nodes."""
 
-from __future__ import annotations
-
 import ast
 import warnings
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Splits, joins, moves and formats call chains like ``flow.inject().debug()``, in cell code."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator, Sequence

@@ -4,8 +4,6 @@ A node has a *live* ID in the kernel and on the canvas, which never changes, and
 a new execution of the code gives it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Mapping
 from typing import Any, Literal, NamedTuple
 

@@ -1,7 +1,5 @@
 """`Editor`: applies edits to a draft of the cells, and verifies each by replaying the code."""
 
-from __future__ import annotations
-
 import ast
 import builtins
 import keyword

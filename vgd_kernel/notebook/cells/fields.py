@@ -1,7 +1,5 @@
 """Writes changed node fields into cell code: in the call that set them, or in a new statement."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress

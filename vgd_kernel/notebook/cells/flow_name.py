@@ -1,7 +1,5 @@
 """Finds the names in ``Flow("…")`` calls, and names an untitled flow after its renamed tab."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterable, Iterator

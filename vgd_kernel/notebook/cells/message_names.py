@@ -1,7 +1,5 @@
 """Names the variables of nodes that send messages, whose types declare no name for their data."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

@@ -1,7 +1,5 @@
 """Writes nodes and groups added on the canvas into cell code, in a chain or as new statements."""
 
-from __future__ import annotations
-
 import ast
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -4,8 +4,6 @@ They do not use the canvas's comm, since they must arrive when no canvas is on s
 UTF-16 code units, as the page's strings do.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from difflib import SequenceMatcher

@@ -1,7 +1,5 @@
 """Makes a pasted node's code use the same Python variables as the node that it was copied from."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Hashable, Mapping, Sequence
 from functools import cache

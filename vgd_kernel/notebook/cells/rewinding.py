@@ -1,7 +1,5 @@
 """Undoes and redoes what a cell did to a flow, keeping the changes that others made since."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

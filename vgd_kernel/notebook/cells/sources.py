@@ -3,8 +3,6 @@
 It also offers to save a large paste as a new flow file.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@ A mark ties a call in the text to its record. In *marked* text, a mark is its nu
 control characters, so edits are plain string operations.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections import Counter

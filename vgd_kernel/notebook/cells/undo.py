@@ -1,7 +1,5 @@
 """Undoes or redoes a canvas edit in cells that were edited since, with a three-way text merge."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from difflib import SequenceMatcher

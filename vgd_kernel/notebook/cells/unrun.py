@@ -3,8 +3,6 @@
 It refuses a canvas edit that would change which nodes such a cell refers to.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Collection, Mapping

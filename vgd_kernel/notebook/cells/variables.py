@@ -1,7 +1,5 @@
 """Writes a canvas edit into the variable assignment or ``def`` that a node's field comes from."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Mapping

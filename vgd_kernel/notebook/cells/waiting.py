@@ -4,8 +4,6 @@ The other phases treat waiting as the argument ``wait_for_inputs=True``. That ar
 where there is nothing to put in ``flow.after``, as for a node without wires.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Mapping
 from functools import partial

@@ -9,8 +9,6 @@ For a wire, a `Difference` has the source in ``id`` and the target in ``key``. T
 are its building calls: code without marks creates nothing, and can be dropped or moved freely.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Parses the cells, saved flow outputs and canvas records from a notebook's JSON."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress

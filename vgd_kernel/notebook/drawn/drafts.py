@@ -8,8 +8,6 @@ A front end without our extension saves a notebook without its latest changes, u
 shown them again. Such a draft also holds across saves, as long as path and cell id are the same.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from contextlib import suppress

@@ -7,8 +7,6 @@ That gives the three revisions for `vgd_kernel.model.revisions.three_way`: the b
 (ours) and the current code (theirs).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any

@@ -7,8 +7,6 @@ settings under another name; same type in the same position. Unnamed nodes with 
 indistinguishable, and are matched in order.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

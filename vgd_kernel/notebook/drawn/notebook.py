@@ -13,8 +13,6 @@ add an *origin* to the metadata of each execute request, under ``vgd``:
 With other front ends, the kernel finds the file through its environment or its parent process.
 """
 
-from __future__ import annotations
-
 import ast
 import os
 import re

@@ -1,7 +1,5 @@
 """Describes in words where stored canvas changes override the code."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 

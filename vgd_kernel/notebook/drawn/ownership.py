@@ -10,8 +10,6 @@ They come from the flow's own notebook, never from a similar one. In order:
 Where the evidence conflicts, or a file has lost its notebook, the result is a question.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The storage format of a flow's canvas changes in a notebook."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Mapping, Sequence

@@ -9,8 +9,6 @@ one who deletes a step and joins its neighbors means "skip it". So before the me
 - Any other wire that both sides have replaced is a `Dispute`, which stops the run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from copy import copy
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Moves overlapping nodes apart after canvas changes are merged with the flow from the code."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from vgd_kernel.model.document.geometry import MIN_HEIGHT, node_width

@@ -5,8 +5,6 @@ even in a cluster with TLS. Both listen on loopback only, so the peer's account 
 byte is read. Ports with TLS are left to their certificates.
 """
 
-from __future__ import annotations
-
 import logging
 import socket
 from collections.abc import Collection

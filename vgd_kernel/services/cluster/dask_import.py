@@ -1,7 +1,5 @@
 """Imports Dask with its logging setup off and a TLS patch on, and reduces its idle CPU use."""
 
-from __future__ import annotations
-
 import logging
 from functools import wraps
 from types import ModuleType

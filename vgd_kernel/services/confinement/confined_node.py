@@ -3,8 +3,6 @@
 It also performs a sandboxed node's file operations, and locks the context stores for it.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 # ruff: noqa: PTH102, PTH105, PTH107, PTH112, PTH114, PTH116, PTH118 - as the worker calls them

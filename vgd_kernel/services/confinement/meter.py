@@ -1,7 +1,5 @@
 """Samples a sandbox worker's resource usage and reports exceeded limits."""
 
-from __future__ import annotations
-
 import os
 import time
 

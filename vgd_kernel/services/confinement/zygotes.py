@@ -1,7 +1,5 @@
 """Starts and controls the zygote processes, one per view. All calls block, so use a thread."""
 
-from __future__ import annotations
-
 import atexit
 import json
 import os

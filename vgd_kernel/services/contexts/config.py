@@ -1,7 +1,5 @@
 """Settings of the context stores."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

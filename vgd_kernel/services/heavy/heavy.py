@@ -1,7 +1,5 @@
 """The `HeavyWork` service, which runs node code in a thread, a process or on Dask."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial

@@ -6,8 +6,6 @@ A DataFrame is sent as Arrow if both sides have pyarrow, and as column arrays if
 because pandas then uses a string type that the other side cannot read.
 """
 
-from __future__ import annotations
-
 import contextlib
 import io
 import pickle

@@ -1,7 +1,5 @@
 """Keeps a flow's breakpoints across runs, and answers the canvas's debugger requests."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping
 from contextlib import suppress

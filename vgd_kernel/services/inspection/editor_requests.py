@@ -4,8 +4,6 @@ They are the same in a notebook kernel and on the server, which answers them at 
 response reveals a secret.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import islice

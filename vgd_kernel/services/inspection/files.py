@@ -3,8 +3,6 @@
 The process that runs the flow answers them, because only it knows where relative paths start.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import filecmp

@@ -1,7 +1,5 @@
 """`Inspection`: the live updates and request handlers that show a flow's runs on a canvas."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 from typing import Any

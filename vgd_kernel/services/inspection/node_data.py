@@ -19,8 +19,6 @@ also take the ``ref`` of a message, which ``data.node`` lists.
 Secrets are redacted in all answers.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Tests one node of a running flow, discarding its output so that later nodes do not run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from vgd_kernel.engine import Run

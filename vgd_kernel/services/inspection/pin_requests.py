@@ -3,8 +3,6 @@
 For older clients, it also lists the messages that a node received and sent.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Mapping, Sequence

@@ -5,8 +5,6 @@ A request is ``{"kind": "ask", "id": TEXT, "question": NAME, "args": {...}}``. T
 of the value on failure. Each subject provides a table of questions named ``subject.verb``.
 """
 
-from __future__ import annotations
-
 import importlib
 import inspect
 import logging

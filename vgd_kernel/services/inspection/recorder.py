@@ -10,8 +10,6 @@ attached, the budget grows by `TIME_SHARE` and paused ports are sampled; without
 not grow, so a long run pays nothing.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

@@ -1,7 +1,5 @@
 """Handles ``record.*`` requests: start, stop and step through a recording, or make it a test."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any

@@ -6,8 +6,6 @@ first. Then each port's last message is truncated, oldest first. Message numbers
 show what is missing.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import deque

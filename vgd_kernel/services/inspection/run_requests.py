@@ -3,8 +3,6 @@
 Each function takes ``run``, which returns the run, or raises a `FlowError` when there is none.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """`ShownData`: the data that a canvas shows, which may be older than the flow."""
 
-from __future__ import annotations
-
 from vgd_kernel.engine import Run
 from vgd_kernel.services.inspection.node_data import DataSource, NodeData
 

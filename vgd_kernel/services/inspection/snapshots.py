@@ -4,8 +4,6 @@ Unlike a clone, a snapshot does not copy large objects of unknown types, such as
 The data panel and run history both copy and truncate messages with this module.
 """
 
-from __future__ import annotations
-
 import datetime
 import gc
 import sys

@@ -1,7 +1,5 @@
 """Handles the ``value.*`` requests, which expand, copy and render values that a canvas previews."""
 
-from __future__ import annotations
-
 import base64
 import contextlib
 import io

@@ -10,8 +10,6 @@ otherwise. Its library also exports V8's C++ interface, which lets any one threa
 * Another thread stops running JavaScript, including microtasks, with ``TerminateExecution``.
 """
 
-from __future__ import annotations
-
 import ctypes
 import threading
 from collections.abc import Callable

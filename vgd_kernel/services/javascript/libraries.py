@@ -5,8 +5,6 @@ call from Python (js-yaml, sax, moment) run in one isolate for the whole process
 nothing between calls and never runs an author's code.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 from importlib.resources import files

@@ -3,8 +3,6 @@
 Callers with the same key share an isolate, which is freed when the last one closes it.
 """
 
-from __future__ import annotations
-
 import atexit
 import json
 import logging

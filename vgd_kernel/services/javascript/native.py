@@ -4,8 +4,6 @@ The symbols are mangled (Itanium C++ ABI), so finding one verifies its parameter
 three small structures are not in the name, and were checked for version `_KNOWN`.
 """
 
-from __future__ import annotations
-
 import ctypes
 from functools import lru_cache
 from typing import Any

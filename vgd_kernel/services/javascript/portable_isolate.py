@@ -12,8 +12,6 @@ The interface lacks three things that `direct` uses:
 * It cannot measure buffers, so the growth of the process during a call is used instead.
 """
 
-from __future__ import annotations
-
 import ctypes
 import threading
 import weakref

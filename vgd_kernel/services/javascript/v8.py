@@ -3,8 +3,6 @@
 It also builds the errors for a missing mini-racer and for too little address space.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Protocol
 

@@ -4,8 +4,6 @@ One thread checks all isolates every `_CHECK_S`, and sleeps after `_QUIET_S` wit
 call that starts then has to wake it, so a call costs two dict operations and a lock.
 """
 
-from __future__ import annotations
-
 import threading
 from time import perf_counter
 from typing import Protocol

@@ -3,8 +3,6 @@
 The submodule `notebook_nodes` applies it to flows.
 """
 
-from __future__ import annotations
-
 import glob
 from dataclasses import dataclass
 from pathlib import Path

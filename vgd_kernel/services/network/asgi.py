@@ -1,7 +1,5 @@
 """The ASGI application that routes HTTP requests and WebSockets to flows and mounted apps."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import html

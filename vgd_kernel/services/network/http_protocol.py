@@ -13,8 +13,6 @@ slow or silent clients cannot hold memory and connections. Node.js has the same 
 protocol is used.
 """
 
-from __future__ import annotations
-
 import logging
 import re
 from collections.abc import Sequence

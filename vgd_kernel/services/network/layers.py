@@ -1,7 +1,5 @@
 """Helpers that build and chain the middleware (*layers*) of the flows' HTTP port."""
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import Any

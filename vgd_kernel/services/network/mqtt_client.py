@@ -1,7 +1,5 @@
 """An MQTT client over TCP, TLS or WebSocket that reconnects automatically."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

@@ -4,8 +4,6 @@ A client that exceeds the limits is disconnected, and again on each resend. Sour
 Version 5.0", 3.2.2.3. Older versions announce no limits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """One connection to an MQTT broker: packet parsing, flow control and keep-alive."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Matches requests to routes, and detects routes that overlap; no I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from functools import lru_cache

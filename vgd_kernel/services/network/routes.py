@@ -3,8 +3,6 @@ r"""Compiles Express route patterns, such as ``/a/:name``, ``*`` and ``(group)``
 Source: path-to-regexp 0.1, which Express 4 and so Node-RED use.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable
 

@@ -7,8 +7,6 @@ connection carries one request at a time: a frame of type ``open``, then the eve
 It is reused after a complete HTTP exchange. Closing it means that the caller has disconnected.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import hmac

@@ -5,8 +5,6 @@ pass sockets to children, so there Node.js opens a named pipe, which two threads
 socket.
 """
 
-from __future__ import annotations
-
 import socket
 import threading
 from collections.abc import Iterator

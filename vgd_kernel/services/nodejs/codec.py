@@ -6,8 +6,6 @@ cycles and shared references survive. A value that cannot be copied is sent as a
 which is valid until the other side releases it.
 """
 
-from __future__ import annotations
-
 import datetime
 import itertools
 import json

@@ -1,7 +1,5 @@
 """Settings of Node.js and of the packages that it runs."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict, Field

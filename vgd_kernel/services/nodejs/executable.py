@@ -1,7 +1,5 @@
 """Locates Node.js and its npm."""
 
-from __future__ import annotations
-
 import importlib.util
 import os
 import re

@@ -4,8 +4,6 @@ No install scripts run, so only registry archives with digests in the lock file 
 folder next to the lock file replaces a package that is never used.
 """
 
-from __future__ import annotations
-
 import hashlib
 import shutil
 import sys

@@ -6,8 +6,6 @@ message is sent arrives first. Python blocks on Node.js only in `NodeProcess.pum
 answering its requests.
 """
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import logging

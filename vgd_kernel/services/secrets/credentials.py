@@ -8,8 +8,6 @@ Unlike Node-RED, this also extracts other literal secrets, such as a password in
 them under the names of their references.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Callable, Container, Iterable, Mapping
 from typing import Any

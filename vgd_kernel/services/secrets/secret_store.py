@@ -14,8 +14,6 @@ A deleted node's secrets are retained, because an undo, revision, file copy or d
 need them. Users remove them in the node's form or with ``vgd secret rm``.
 """
 
-from __future__ import annotations
-
 import contextlib
 import re
 import secrets

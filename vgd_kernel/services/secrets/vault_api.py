@@ -10,8 +10,6 @@ While Vault is sealed or unreachable, the last response is used, so that a repli
 another worker. A rejection clears that cached value.
 """
 
-from __future__ import annotations
-
 import json
 import logging
 import re

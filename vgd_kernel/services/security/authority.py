@@ -4,8 +4,6 @@ Its data is a folder of the user who runs the server. `vgd ca` and the server sh
 lock, and the server watches the revocation list's file.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import hmac

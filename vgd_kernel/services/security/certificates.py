@@ -1,7 +1,5 @@
 """Builds and inspects X.509 certificates, requests and revocation lists; no I/O."""
 
-from __future__ import annotations
-
 import hashlib
 import ipaddress
 from collections.abc import Iterable, Mapping

@@ -6,8 +6,6 @@ The certificate and revocation list can be replaced at run time, and existing co
 new ones. The private key, and so the CURVE key, stays the same.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import ssl

@@ -1,7 +1,5 @@
 """The certificate authority's record of issued certificates and enrollment tokens."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass, replace
 from functools import lru_cache

@@ -4,8 +4,6 @@
 the same probes pass on the images of earlier releases, which ignore the query.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import hmac

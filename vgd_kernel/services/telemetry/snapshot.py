@@ -1,7 +1,5 @@
 """Metric snapshots: queries, counter increases between them, and Prometheus text exposition."""
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Runs a folder of Node-RED conformance cases: ``python -m vgd_kernel.testing.nodered``."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

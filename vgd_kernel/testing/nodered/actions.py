@@ -1,7 +1,5 @@
 """The network actions of conformance cases: HTTP, TCP, TLS, UDP and WebSocket."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import io

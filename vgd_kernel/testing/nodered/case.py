@@ -1,7 +1,5 @@
 """Loads conformance case files, and checks whether their requirements are implemented."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Fixtures for conformance cases: free ports, an MQTT broker, a certificate and an HTTP proxy."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import re

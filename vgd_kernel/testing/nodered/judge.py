@@ -4,8 +4,6 @@ A record is a dict with ``vars``, ``started``, ``got``, ``results``, ``statuses`
 ``debugs`` and, when the case asks for them, ``context``, ``files`` and ``proxied``.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

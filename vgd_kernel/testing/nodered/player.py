@@ -3,8 +3,6 @@
 It also converts values to and from the JSON format of case files.
 """
 
-from __future__ import annotations
-
 import asyncio
 import datetime
 import json

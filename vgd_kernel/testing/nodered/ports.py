@@ -1,7 +1,5 @@
 """Allocates free TCP ports for tests, across all of a user's concurrent processes."""
 
-from __future__ import annotations
-
 import atexit
 import contextlib
 import functools

@@ -6,8 +6,6 @@ only while the loop waits, and never by more than it asked for, so earlier event
 later ones on any machine. On Linux, it also pauses while other threads or child processes are busy.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import selectors

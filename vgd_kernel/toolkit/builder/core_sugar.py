@@ -3,8 +3,6 @@
 They are converted to and from the terse strings that these nodes store.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The parameters of node methods: which Python values a field accepts, and how they are stored."""
 
-from __future__ import annotations
-
 import datetime
 import json
 import os

@@ -1,7 +1,5 @@
 """`Signature`: converts a node method's arguments to the fields of a flow entry, and back."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence

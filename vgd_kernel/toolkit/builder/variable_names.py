@@ -1,7 +1,5 @@
 """Names the variables of generated code after the data of their nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 

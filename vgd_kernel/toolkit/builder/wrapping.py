@@ -3,8 +3,6 @@
 The code is only cut between the parts of its syntax tree, so literals keep their spelling.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator, Sequence

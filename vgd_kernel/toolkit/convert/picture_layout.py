@@ -4,8 +4,6 @@ The columns are those of ``labextension/src/model/layout.ts``. A picture shows n
 chain of nodes simply gets a row, or a column in a downward flow.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from graphlib import CycleError, TopologicalSorter
 

@@ -4,8 +4,6 @@ A flow that came from a notebook (`from_notebook`) gets its current cells back, 
 other flow becomes a notebook that builds it, runs it and shows the output of its debug nodes.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Sequence
 from typing import Any

@@ -8,8 +8,6 @@ A deployment provides the outermost placement. Inner placements override outer o
 resources are merged by key (`Placement.around`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Annotated, Any, Literal
 

@@ -4,8 +4,6 @@ It walks the ESTree syntax tree in the order of execution, and follows variables
 functions. It runs none of the code.
 """
 
-from __future__ import annotations
-
 import glob
 import re
 from collections import ChainMap

@@ -5,8 +5,6 @@ become ``{"__enc__": true, "type": ...}``. Source: Node-RED, ``encodeObject`` in
 ``util/lib/util.js``.
 """
 
-from __future__ import annotations
-
 import datetime
 import math
 from collections.abc import Mapping

@@ -12,8 +12,6 @@ Whatever cannot be shown to hold counts as a difference.
 `restart_losses` also reports the context values of a function that a restart cannot restore.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping

@@ -4,8 +4,6 @@ The additions are ``$flowContext``, ``$globalContext``, ``$env``, ``$clone`` and
 expression that names ``msg`` itself is given ``{"msg": message}``, as in Node-RED for old flows.
 """
 
-from __future__ import annotations
-
 import ctypes
 import json
 import re

@@ -4,8 +4,6 @@ The library omits some details, such as the function that got an invalid argumen
 recovered from the expression where that is unambiguous.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

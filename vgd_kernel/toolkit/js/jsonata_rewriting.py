@@ -7,8 +7,6 @@ absent. ``$keys()`` gets the context value that the library omits, and ``$now(pi
 is expanded. Regular expressions, ``$number`` and ranges are also corrected.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import math

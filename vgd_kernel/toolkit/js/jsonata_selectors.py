@@ -5,8 +5,6 @@ lists and objects of paths, and conditionals between paths are evaluated here. S
 (`Formula`), which must be exact even for the values of a JavaScript function.
 """
 
-from __future__ import annotations
-
 import math
 import operator
 import re

@@ -4,8 +4,6 @@ A function node may send a Map, a BigInt, an Error or a function. Other nodes se
 Node-RED: a Map is an object without properties, and a typed array has its indices as keys.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, ClassVar, NoReturn

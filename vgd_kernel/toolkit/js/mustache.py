@@ -4,8 +4,6 @@ Node-RED looks names up in the message, then in ``env.``, ``flow.`` and ``global
 characters are escaped, and numbers, lists and objects are written as JavaScript does.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Translates JavaScript's regular expressions and replacement strings for Python's `re`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

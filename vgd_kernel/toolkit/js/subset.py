@@ -6,8 +6,6 @@ if the code makes it, and is otherwise `MESSAGE`, `PART` or ``key:NAME``. A scal
 Order, scopes and property names are ignored, so the result covers every possible run.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterator

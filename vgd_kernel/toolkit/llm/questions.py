@@ -19,8 +19,6 @@ Pending questions are part of the node's state, so they persist in a deployment 
 the process dies in between, the callback is called again.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import field

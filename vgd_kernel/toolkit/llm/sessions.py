@@ -3,8 +3,6 @@
 It survives edits of the node, and also restarts and moves if the flow's state is persisted.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from contextlib import AbstractAsyncContextManager, nullcontext

@@ -1,7 +1,5 @@
 """Adapts Python functions behind a *tool* node to receive the tool's arguments, not the message."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable
 from types import GeneratorType

@@ -9,8 +9,6 @@ The helpers describe files in results, and fill in arguments from message proper
 does not see.
 """
 
-from __future__ import annotations
-
 import mimetypes
 import re
 from collections import deque

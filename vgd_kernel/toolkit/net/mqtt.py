@@ -1,7 +1,5 @@
 """The MQTT client protocols, message types and topic filters, for MQTT 3.1, 3.1.1 and 5."""
 
-from __future__ import annotations
-
 import re
 import ssl
 from collections.abc import Callable, Mapping

@@ -5,8 +5,6 @@ separate branches, because that node passes on each message. A node that combine
 waits for them begins a single branch.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
 from vgd_kernel._dataclasses import dataclass

@@ -12,8 +12,6 @@ Such a circuit never opens by itself, so a node behaves as if it had none until 
 opens it. It closes again when a probe gets an answer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass

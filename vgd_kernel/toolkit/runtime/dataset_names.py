@@ -1,7 +1,5 @@
 """Names datasets as OpenLineage does, without credentials, query strings or values of secrets."""
 
-from __future__ import annotations
-
 import os
 import re
 from typing import NamedTuple

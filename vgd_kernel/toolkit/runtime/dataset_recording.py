@@ -4,8 +4,6 @@ A node gets its `DatasetRecorder` from `append_log.recorder_of`, and calls it af
 after each committed write. Only the processes of a run import this module.
 """
 
-from __future__ import annotations
-
 import json
 import logging
 import os

@@ -5,8 +5,6 @@ failed or killed run count. The scheduler stores the file's content when the run
 `dataset_recording` is the steps' side.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import Iterable

@@ -6,8 +6,6 @@ files by itself, such as that of a Python node, runs with the folder as the work
 thread; see `vgd_kernel.engine.folder`.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import threading

@@ -1,7 +1,5 @@
 """Decides whether two paths, patterns or date templates can name the same file."""
 
-from __future__ import annotations
-
 import re
 from fnmatch import fnmatchcase
 from functools import cache, lru_cache

@@ -5,8 +5,6 @@ and a value is never read as a template. Other braces are literal. A field that 
 has already been replaced by the engine, as in Node-RED, and may therefore be a whole path.
 """
 
-from __future__ import annotations
-
 import calendar
 import re
 from collections.abc import Callable

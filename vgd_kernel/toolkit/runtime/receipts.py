@@ -4,8 +4,6 @@ A node with ``hears="receipt"`` gets a `Receipt` in its handler whenever an *end
 finished with a message, and whenever a node of the route reports an error with one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 
 from vgd_kernel._dataclasses import dataclass

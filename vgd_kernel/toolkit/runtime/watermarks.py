@@ -6,8 +6,6 @@ the scheduler commits those in the transaction that records the run's success. O
 that file, so no other run, and no preview, can advance a watermark.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import shlex

@@ -4,8 +4,6 @@ A node's policy is the strictest of the platform's, those of the flow's *sandbox
 the sandbox that the node selects. So a flow can tighten its policy but never relax it.
 """
 
-from __future__ import annotations
-
 import shlex
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import fields, replace

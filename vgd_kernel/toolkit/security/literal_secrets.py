@@ -9,8 +9,6 @@ the password, key or token in a field that holds a URL. Code and other free text
 ``mqtt://ada:${secret:broker-0a1b}@plant``.
 """
 
-from __future__ import annotations
-
 import json
 import operator
 import re

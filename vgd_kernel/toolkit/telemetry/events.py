@@ -4,8 +4,6 @@ Events are sent to the canvas, the server and logs. They are frozen, and ``json.
 result of their ``to_json`` regardless of what a message contains.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import field
 from typing import Any, Literal

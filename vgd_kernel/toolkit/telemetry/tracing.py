@@ -6,8 +6,6 @@ other message is the root of a trace whose ID derives from its ``_msgid``, so al
 it.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Callable, Mapping

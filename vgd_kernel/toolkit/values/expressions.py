@@ -1,7 +1,5 @@
 """Compiles the Python or JSONata expressions about a message that users type into forms."""
 
-from __future__ import annotations
-
 import ast
 import builtins
 from collections.abc import Callable, Mapping

@@ -9,8 +9,6 @@ converts an integer key to a string. A missing value is ``UNDEFINED``. Source: N
 ``getObjectProperty`` and ``setObjectProperty``.
 """
 
-from __future__ import annotations
-
 import logging
 import re
 from collections.abc import Callable, Iterable, Mapping, MutableMapping

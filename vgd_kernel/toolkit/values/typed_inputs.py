@@ -9,8 +9,6 @@ Errors that do not depend on a message (in a path, JSON, a pattern or JSONata) a
 input is compiled. Source: Node-RED, ``evaluateNodeProperty``.
 """
 
-from __future__ import annotations
-
 import datetime
 import json
 import math

@@ -9,8 +9,6 @@ Call options: ``contextId`` and ``taskId`` of the message; ``push`` (``url``, ``
 already streamed. Chunks are ``text``, and ``task`` on each state change.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

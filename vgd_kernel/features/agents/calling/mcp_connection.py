@@ -4,8 +4,6 @@ The operation of an address is the name of a tool, ``resource:URI``, ``prompt:NA
 ``list:tools``, ``list:resources``, ``list:prompts``. The payload holds the arguments.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import contextlib

@@ -4,8 +4,6 @@ The SDK's transport has no limit on line length, does not report why a process e
 more slowly than a run allows.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import re

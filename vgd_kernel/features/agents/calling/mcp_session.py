@@ -1,7 +1,5 @@
 """A client session with an MCP server: transports, user sign-in, notifications and elicitation."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

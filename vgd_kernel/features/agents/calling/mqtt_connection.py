@@ -4,8 +4,6 @@ The query may say ``qos`` (1), ``retain`` and ``reply``: wait for an answer on a
 MQTT 5 is tried first, then 3.1.1, which has neither trace context nor replies.
 """
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 import ssl

@@ -4,8 +4,6 @@ The SDKs wrap HTTP statuses and broken streams in errors that hide the cause. Ea
 opens an `exchange`, in which the client records the underlying failure.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import errno

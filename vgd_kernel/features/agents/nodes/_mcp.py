@@ -1,7 +1,5 @@
 """Helpers for the MCP client nodes: the server field, listings, arguments and agents' tools."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from functools import cache, partial

@@ -1,7 +1,5 @@
 """The ``a2a send`` node: sends a message to an A2A agent, and tracks its task to the end."""
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 from dataclasses import dataclass, field

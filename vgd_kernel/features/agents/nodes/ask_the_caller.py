@@ -1,7 +1,5 @@
 """The ``ask the caller`` node: pauses a published tool's call until the caller provides input."""
 
-from __future__ import annotations
-
 from typing import Any, Literal, Self
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """The ``call`` node: calls an HTTP, MQTT, MCP or A2A address through the router."""
 
-from __future__ import annotations
-
 from typing import Literal, Self
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """The ``mcp prompt`` node: fills in a prompt of an MCP server."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """The ``mcp resource`` node: reads a resource of an MCP server."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from urllib.parse import quote

@@ -1,7 +1,5 @@
 """The ``mcp server`` config node: connects to an MCP server by its URL or its command."""
 
-from __future__ import annotations
-
 import re
 from typing import ClassVar, Literal, Self
 

@@ -1,7 +1,5 @@
 """The ``mcp tool`` node: calls one tool of an MCP server."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Sequence
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """The ``offer`` node: publishes a flow's tools over MCP, A2A and HTTP."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import ClassVar, Literal, Self
 

@@ -1,7 +1,5 @@
 """The ``tell the caller`` node: sends progress, logs or partial results to a caller."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """`Deployment.offer`: the published tools of a deployed flow."""
 
-from __future__ import annotations
-
 from vgd_kernel.features.agents.notebook.offer import Offer
 from vgd_kernel.features.deployments.notebook.base_deployment import BaseDeployment
 from vgd_kernel.model.errors import UnknownNodeError

@@ -1,7 +1,5 @@
 """Methods of live runs and deployments for recent calls and the dead-letter queue."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

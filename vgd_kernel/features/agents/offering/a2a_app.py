@@ -1,7 +1,5 @@
 """Serves published tools over A2A: agent card, JSON-RPC (``/a2a``), HTTP+JSON (``/a2a/rest``)."""
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import json

@@ -3,8 +3,6 @@
 Also selects the skill (the published tool) that an incoming message is for.
 """
 
-from __future__ import annotations
-
 import json
 import uuid
 from base64 import b64decode

@@ -5,8 +5,6 @@ resolved IP addresses. Redirects are not followed. The router is not used, becau
 targets, which the flow's author chooses.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import ipaddress

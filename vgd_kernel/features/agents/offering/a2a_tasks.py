@@ -4,8 +4,6 @@ A task or question is persisted before the caller learns of it, so it survives a
 worker.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from dataclasses import dataclass, field

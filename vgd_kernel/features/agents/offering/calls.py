@@ -7,8 +7,6 @@ even when a question has carried the message over a restart. A call that must ou
 It also passes the earlier turns of a caller's session to the flow in ``msg.history``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 from collections import deque

@@ -1,7 +1,5 @@
 """The catalog of tools, resources and prompts that an *offer* node currently publishes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property

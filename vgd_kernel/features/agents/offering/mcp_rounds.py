@@ -5,8 +5,6 @@ answers "input required", and the client calls again with the responses and ``re
 names the call and its question; only that caller can use it, on whichever worker has the flow then.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

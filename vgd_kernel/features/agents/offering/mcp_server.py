@@ -1,7 +1,5 @@
 """Serves published tools over MCP's Streamable HTTP, in all versions that the SDK supports."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import secrets

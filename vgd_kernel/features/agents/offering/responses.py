@@ -1,7 +1,5 @@
 """Builds the response to a published tool's call, and parses the input that its caller supplies."""
 
-from __future__ import annotations
-
 import io
 import json
 from collections.abc import Mapping, Sequence

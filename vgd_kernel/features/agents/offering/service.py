@@ -1,7 +1,5 @@
 """The ASGI app for published tools: authenticates requests, and routes them to MCP, A2A or HTTP."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

@@ -1,7 +1,5 @@
 """The router's link to one target: credentials, timeouts, retries, circuit breaker, sign-ins."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import json

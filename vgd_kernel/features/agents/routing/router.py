@@ -1,7 +1,5 @@
 """Implements the `Router` service and each node's call log, status and dead-letter queue."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractAsyncContextManager

@@ -3,8 +3,6 @@
 It interrupts once for all calls of a turn (``action_requests``), or for each (``tool_approval``).
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -4,8 +4,6 @@ LangGraph stores an object with the names of its module and class. Each version 
 module of its own, so the stored module name is replaced with the current one on reading.
 """
 
-from __future__ import annotations
-
 import hashlib
 import linecache
 import secrets

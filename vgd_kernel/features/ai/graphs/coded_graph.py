@@ -4,8 +4,6 @@ Also converts messages to and from the graph's state, streams its model output a
 recovers a conversation from empty answers and prompts that are too long.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import json

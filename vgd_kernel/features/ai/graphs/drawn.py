@@ -9,8 +9,6 @@ A step that asks a person sends itself a letter with a ``question``. So the ques
 checkpoint before `interrupt` is called, and resuming does not run the node a second time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from functools import reduce
 from typing import Annotated, Any, Protocol, TypedDict

@@ -1,7 +1,5 @@
 """The `Program` interface of a compiled graph, its serializer, and the program of drawn graphs."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextvars import ContextVar
 from dataclasses import replace

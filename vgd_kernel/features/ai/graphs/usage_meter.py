@@ -1,7 +1,5 @@
 """A LangChain callback that meters, limits and checks model calls in coded graphs and tools."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import sys

@@ -1,7 +1,5 @@
 """The client of a chat model node: cache, budget, concurrency limit, retries and fallback."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 import hashlib

@@ -1,7 +1,5 @@
 """The parameters of a model request, and detection of those that a provider rejects."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace

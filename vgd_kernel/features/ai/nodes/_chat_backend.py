@@ -1,7 +1,5 @@
 """The chat operations of a *chat in* node, for the canvas, notebooks and the chat page."""
 
-from __future__ import annotations
-
 import base64
 import binascii
 import inspect

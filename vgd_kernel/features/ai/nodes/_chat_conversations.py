@@ -1,7 +1,5 @@
 """The conversations of a running *chat in* node: stored turns, open turns and file uploads."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import re

@@ -3,8 +3,6 @@
 Also builds the message that a turn sends into the flow, and formats the response as Markdown.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, fields

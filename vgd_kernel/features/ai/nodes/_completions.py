@@ -4,8 +4,6 @@ A client is a visitor of the chat, with a visitor's limits. It sends its history
 so each request is a conversation of one turn.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hmac
 import json

@@ -1,7 +1,5 @@
 """One question-and-answer exchange with a model, as text or as JSON that matches a schema."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Form fields, the message handler and status reporting for nodes that call a model."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Infers a tool's parameters from the node or Python function that is wired to it."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import textwrap

@@ -1,7 +1,5 @@
 """Converts messages to model input (text, images, untrusted flag), and renumbers citations."""
 
-from __future__ import annotations
-
 import base64
 import json
 import re

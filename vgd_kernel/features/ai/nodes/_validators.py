@@ -1,7 +1,5 @@
 """Runs the validators that a structured output node carries, where a python node's code would."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Mapping, Sequence

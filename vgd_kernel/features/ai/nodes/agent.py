@@ -1,7 +1,5 @@
 """The agent node and its loop: model requests, tool calls, approvals and loop detection."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from contextlib import ExitStack, suppress

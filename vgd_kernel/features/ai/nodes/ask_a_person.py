@@ -1,7 +1,5 @@
 """The ``ask a person`` node: holds a message until a user answers a question about it."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, ClassVar, Literal
 from urllib.parse import urlencode

@@ -1,7 +1,5 @@
 """The chat node: asks a language model."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The chat out node: shows a message as the answer in the chat that it came from."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import ClassVar
 

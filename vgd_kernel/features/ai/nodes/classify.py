@@ -1,7 +1,5 @@
 """The classify node: a switch whose rules a language model applies."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, ClassVar, Self
 

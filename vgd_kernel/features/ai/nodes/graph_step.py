@@ -1,7 +1,5 @@
 """The hidden graph step node, which reports a step's output to its ``langgraph`` node."""
 
-from __future__ import annotations
-
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, clone, hidden_field
 from vgd_kernel.model.document.graphs import DONE, StepReports
 from vgd_kernel.toolkit.runtime.platform_context import platform

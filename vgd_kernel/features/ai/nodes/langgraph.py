@@ -1,7 +1,5 @@
 """The ``langgraph`` node: runs a group, subflow or Python object as a checkpointed graph."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, ClassVar, Literal
 

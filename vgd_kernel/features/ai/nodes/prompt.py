@@ -1,7 +1,5 @@
 """The prompt node: writes the question for a model from a message."""
 
-from __future__ import annotations
-
 from typing import Any, ClassVar, Self
 
 from vgd_kernel.features.ai.nodes._model_nodes import COLOR, is_whole

@@ -1,7 +1,5 @@
 """The structured output node: asks a model for an object that matches a schema."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, ClassVar, Self

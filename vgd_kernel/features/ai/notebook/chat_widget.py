@@ -1,7 +1,5 @@
 """The chat widget under a notebook cell: a small loader that fetches the rest of its code."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Converts a LangGraph graph or LangChain tool to node fields with code to import or rebuild it."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import json

@@ -1,7 +1,5 @@
 """Methods of live runs and deployments for the threads of *langgraph* nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

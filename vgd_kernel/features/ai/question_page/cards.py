@@ -1,7 +1,5 @@
 """Converts a question to the text that its page shows, with secrets masked. No I/O."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -5,8 +5,6 @@ A browser begins with ``{"linked": ID}``, the question of its link, if any. It t
 ``{"id": …, "choice": INDEX}`` or ``{"id": …, "text": …}``, and gets an ``{"outcome": …}``.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Collects the answers for the rows of one table, from the cache and from the model."""
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import json

@@ -3,8 +3,6 @@
 It holds digests of the prompts, and the answers as JSON.
 """
 
-from __future__ import annotations
-
 import json
 import sqlite3
 import threading

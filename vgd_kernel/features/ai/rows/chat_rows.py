@@ -1,7 +1,5 @@
 """`ChatRows`: asks a chat model about one row at a time, for text or for an object."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date

@@ -1,7 +1,5 @@
 """`RowNode`: the base class of the model nodes that can work row by row."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Self
 

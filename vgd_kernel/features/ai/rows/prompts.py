@@ -1,7 +1,5 @@
 """Makes the prompt for each row of a table, from a column or a template."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """`RowStep`: handles a table in a running node, and reports its progress and cost."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from dataclasses import replace

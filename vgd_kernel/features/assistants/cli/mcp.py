@@ -1,7 +1,5 @@
 """``vgd mcp``: the platform as an MCP server for assistants."""
 
-from __future__ import annotations
-
 import argparse
 import contextlib
 import textwrap

@@ -1,7 +1,5 @@
 """The chat models that the Assistant can use: the one in the settings, and those of the flow."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any

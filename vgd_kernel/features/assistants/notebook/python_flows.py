@@ -1,7 +1,5 @@
 """Flows that a model writes in Python: describes the node methods, and executes the code."""
 
-from __future__ import annotations
-
 import linecache
 import traceback
 from typing import Any

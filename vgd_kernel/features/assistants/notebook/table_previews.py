@@ -1,7 +1,5 @@
 """Previews a table for ``vgd mcp`` as a step's form does, so nothing is written or sent."""
 
-from __future__ import annotations
-
 import asyncio
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

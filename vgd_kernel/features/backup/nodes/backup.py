@@ -1,7 +1,5 @@
 """The backup node, which runs ``vgd backup`` for every message."""
 
-from __future__ import annotations
-
 import os
 
 from pydantic import Field

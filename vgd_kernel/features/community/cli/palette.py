@@ -1,7 +1,5 @@
 """``vgd palette search|add|list|remove|runtime``: packages of community nodes from npm."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

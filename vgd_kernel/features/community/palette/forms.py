@@ -4,8 +4,6 @@ The form runs in a frame with no origin and no network (``canvas/OriginalForm.ts
 everything through canvas requests, so it works wherever a canvas does.
 """
 
-from __future__ import annotations
-
 import base64
 import mimetypes
 import re

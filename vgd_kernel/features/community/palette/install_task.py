@@ -1,7 +1,5 @@
 """A background task that installs packages and reports its progress."""
 
-from __future__ import annotations
-
 import atexit
 import logging
 import threading

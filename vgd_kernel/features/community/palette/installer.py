@@ -6,8 +6,6 @@ package changes what another one depends on, and two processes can install at on
 ``package.json`` names the packages; it is written last.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import tempfile

@@ -1,7 +1,5 @@
 """Searches the npm registry and looks up packages before they are installed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress

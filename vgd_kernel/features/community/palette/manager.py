@@ -1,7 +1,5 @@
 """The palette manager, which handles package requests from the canvas, REST API and CLI."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import threading

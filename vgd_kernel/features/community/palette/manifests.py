@@ -1,7 +1,5 @@
 """Reads a package's description and install scripts from its untrusted ``package.json``."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path

@@ -3,8 +3,6 @@
 The browser's version is ``labextension/src/model/packages.ts``. A test keeps their tables equal.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any

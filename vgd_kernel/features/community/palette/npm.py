@@ -3,8 +3,6 @@
 A run can be canceled from another thread, and `explain` turns npm's log into an error message.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import re

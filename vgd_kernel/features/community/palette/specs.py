@@ -1,7 +1,5 @@
 """Parses ``NAME@VERSION`` package specs, and checks them against the allowlist."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """``vgd ca``: manage the certificates and join tokens of the cluster's machines and users."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import time

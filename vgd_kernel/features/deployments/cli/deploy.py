@@ -1,7 +1,5 @@
 """``vgd deploy FILE``: keep a flow running on a server's workers."""
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 from typing import Any

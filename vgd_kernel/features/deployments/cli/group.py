@@ -1,7 +1,5 @@
 """``vgd group list|set|forget``: manage the devices of a deployment made with ``--each``."""
 
-from __future__ import annotations
-
 import argparse
 import getpass
 import json

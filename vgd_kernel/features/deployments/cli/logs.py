@@ -1,7 +1,5 @@
 """``vgd logs NAME``: print the log or the debug messages of a deployment."""
 
-from __future__ import annotations
-
 import argparse
 import json
 from datetime import datetime

@@ -1,7 +1,5 @@
 """``vgd promote NAME``: deploy a tested revision to a stage."""
 
-from __future__ import annotations
-
 import argparse
 from typing import Any
 

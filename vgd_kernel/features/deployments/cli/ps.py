@@ -1,7 +1,5 @@
 """``vgd ps``: list the deployments or workers of a server."""
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Iterator
 from typing import Any

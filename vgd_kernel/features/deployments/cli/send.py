@@ -1,7 +1,5 @@
 """``vgd send NAME NODE JSON``: send a message to a node of a running deployment."""
 
-from __future__ import annotations
-
 import argparse
 import json
 

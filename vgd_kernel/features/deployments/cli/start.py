@@ -1,7 +1,5 @@
 """``vgd start NAME``: start a deployment that was stopped."""
 
-from __future__ import annotations
-
 import argparse
 
 from vgd_kernel.cli import durations

@@ -1,7 +1,5 @@
 """``vgd stop NAME``: stop a deployment."""
 
-from __future__ import annotations
-
 import argparse
 
 from vgd_kernel.cli.remote import print_rows, server

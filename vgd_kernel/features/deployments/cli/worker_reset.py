@@ -1,7 +1,5 @@
 """``vgd worker reset``: give up a worker's identity and flows, to join as a new device."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import shutil

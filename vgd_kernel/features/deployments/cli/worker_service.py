@@ -1,7 +1,5 @@
 """``vgd worker install`` and ``uninstall``: the worker as a service that starts at boot."""
 
-from __future__ import annotations
-
 import argparse
 import getpass
 import json

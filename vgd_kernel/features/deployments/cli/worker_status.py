@@ -1,7 +1,5 @@
 """``vgd worker status``: show this machine's workers, their flows and last server contact."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import time

@@ -1,7 +1,5 @@
 """The autoscaling loop, which applies the scaler's decisions to the embedded cluster."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

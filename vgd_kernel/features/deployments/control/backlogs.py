@@ -7,8 +7,6 @@ dead-letter queue. Backlogs of a removed deployment are discarded. Those of a de
 server has never known are left alone, because its store may yet be restored.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

@@ -3,8 +3,6 @@
 It also validates placements, and warns when replicas or deployments share an MQTT client ID.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace

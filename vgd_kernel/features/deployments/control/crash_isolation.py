@@ -10,8 +10,6 @@ next loss shows which half has the cause. Without a spare worker, that half wait
 would have recurred, and waiting groups return one at a time.
 """
 
-from __future__ import annotations
-
 import itertools
 import math
 from collections import defaultdict

@@ -5,8 +5,6 @@ scheduler's HTTP server, which has no login and admits only certain local accoun
 server proxies them for users who may see the workers.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from importlib.util import find_spec

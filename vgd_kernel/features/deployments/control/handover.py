@@ -4,8 +4,6 @@ The replicas that give or receive state stop first, so that no message changes i
 start again with the revision. `deployments.state_moves` decides what follows.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import Collection

@@ -1,7 +1,5 @@
 """Bounded in-memory journals of deployments' logs and debug messages, saved in batches."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import sqlite3

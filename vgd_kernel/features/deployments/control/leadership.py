@@ -5,8 +5,6 @@ expires, it renews no lease and sends no order. So one lease period after its ow
 next leader knows that single-instance replicas are paused on every worker it cannot reach.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

@@ -6,8 +6,6 @@ for a failover that cannot happen. When a second such machine joins, the replica
 in place, as ``once``. It counts as ``here`` until its worker confirms that.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from vgd_kernel.features.deployments.replicas import Copy

@@ -1,7 +1,5 @@
 """Builds and sends the commands (*orders*) that start, follow or stop a replica on a worker."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

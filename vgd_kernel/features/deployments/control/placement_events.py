@@ -4,8 +4,6 @@
 a replica's ID (see `vgd_kernel.features.deployments.replicas`).
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field

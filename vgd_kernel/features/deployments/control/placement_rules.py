@@ -4,8 +4,6 @@ It also adds matching devices to a deployment, and has a Python environment buil
 is updated. No I/O.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 

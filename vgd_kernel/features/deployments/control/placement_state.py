@@ -41,8 +41,6 @@ pinned replica stays missing until its worker returns, at any address. The insta
 always pinned.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any

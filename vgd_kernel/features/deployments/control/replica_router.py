@@ -1,7 +1,5 @@
 """Routes requests to a deployment's replicas and merges their replies, as if it were one run."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import logging

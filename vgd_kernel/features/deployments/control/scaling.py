@@ -8,8 +8,6 @@ Each step is followed by a cooldown, so that its effect can be measured.
 A replica that is alone on its worker is not moved, because it would overload the next one too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Serializes deployments and workers to the JSON objects of ``openapi.yaml``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Detects workers that joined the cluster but that the server has never been able to reach."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Subscriptions to deployments' live frames, with a bounded queue for each open canvas."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import defaultdict
 from collections.abc import AsyncIterator, Callable, Sequence

@@ -6,8 +6,6 @@ a canary also has ``slots``. `backlogs` adds ``created`` and ``backlog_epoch`` t
 entry.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict
 from typing import Any

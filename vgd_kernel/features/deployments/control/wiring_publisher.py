@@ -1,7 +1,5 @@
 """Sends replicas their updated wiring whenever another replica of the deployment moves."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections import defaultdict

@@ -5,8 +5,6 @@ it is first needed, this server never uses that port. If only a run has it, the 
 the run ends. The spaces of a hub start on fallback ports.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import hashlib

@@ -1,7 +1,5 @@
 """The gateway's routing table, and the routes that a flow's document declares. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import takewhile

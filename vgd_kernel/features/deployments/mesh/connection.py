@@ -5,8 +5,6 @@ The side that dialed sends ``[number, topic, body]``; the other replies ``[numbe
 `splice` copies bytes between two streams, to relay a connection.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

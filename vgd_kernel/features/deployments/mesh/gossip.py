@@ -4,8 +4,6 @@ All members share the gossip key, so any member can claim anything about another
 has no name, only an ID and an address to contact. Identity is established by certificates.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Literal, Protocol

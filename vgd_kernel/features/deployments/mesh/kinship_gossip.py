@@ -3,8 +3,6 @@
 A flow that blocks the event loop is therefore not declared dead, but a frozen process is.
 """
 
-from __future__ import annotations
-
 import contextlib
 import logging
 from collections.abc import Callable, Mapping

@@ -3,8 +3,6 @@
 `asyncio.Server` leaves those open, and in a mesh some member is always connecting.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

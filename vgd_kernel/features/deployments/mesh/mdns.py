@@ -3,8 +3,6 @@
 Any host on the segment can announce anything, so a result is only an address to try.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Callable

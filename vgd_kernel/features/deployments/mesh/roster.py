@@ -5,8 +5,6 @@ member. A *rumor* arrives by gossip and proves nothing: it suggests an address t
 reports that a member is silent. A member that responds after being reported dead is alive.
 """
 
-from __future__ import annotations
-
 import bisect
 import hashlib
 from collections import deque

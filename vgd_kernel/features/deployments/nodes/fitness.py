@@ -1,7 +1,5 @@
 """The fitness node, which defines the metrics that evaluate a deployed flow."""
 
-from __future__ import annotations
-
 import math
 from numbers import Real
 from typing import Any, Literal

@@ -4,8 +4,6 @@
 ``ps``, ``logs`` and ``stop`` also cover the runs in this kernel.
 """
 
-from __future__ import annotations
-
 import argparse
 from typing import Any
 

@@ -4,8 +4,6 @@ Workers and jobs know the installed node types, but not those that `vgd_kernel.n
 notebook's functions. Each such node is exported as an equivalent ``python`` node.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import warnings

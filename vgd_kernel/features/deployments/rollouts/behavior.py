@@ -6,8 +6,6 @@ and stays there for some time. It is *suspect* when it looks changed without tha
 revision then neither gets a larger share nor passes.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Sequence

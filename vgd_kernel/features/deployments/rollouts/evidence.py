@@ -13,8 +13,6 @@ Means (cost, business metrics): Robbins' normal mixture over the differences of 
 variance is estimated from the data, so the bound is approximate.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """A flow's fitness functions (*goals*), and how each is computed from a run's counters."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Tracks and persists each revision's outcome and uptime, and serves them as a history."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Iterable

@@ -4,8 +4,6 @@ A rollout runs on the server, so its verdict may come after the job's code has m
 The server uses this log to give the warning about a rejected rollout to the right run.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from contextlib import suppress

@@ -5,8 +5,6 @@ only when there was enough traffic to detect a clear difference. Until then the 
 little traffic*, or *no data* if messages arrived but none produced a value.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from typing import Literal

@@ -5,8 +5,6 @@ fitted its size, so that its exponential can be read like an e-value. The varian
 data, which makes that approximate; ``tests/bench/operations/judging.py`` measures the error rates.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 

@@ -1,7 +1,5 @@
 """The rollout strategies, and the plan that configures a rollout."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import pairwise
 from typing import Annotated, Any, Literal, Self

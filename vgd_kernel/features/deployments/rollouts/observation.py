@@ -1,7 +1,5 @@
 """Builds a rollout's `Observation` from the deployment's replicas and their metrics. No I/O."""
 
-from __future__ import annotations
-
 from vgd_kernel.features.deployments.canary import SLOTS, Split
 from vgd_kernel.features.deployments.replicas import Copy, ReplicaSet, is_canary
 from vgd_kernel.features.deployments.rollouts.readings import Reading

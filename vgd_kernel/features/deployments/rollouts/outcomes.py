@@ -9,8 +9,6 @@ stopped. Time without a server is an outage, unless the next server finds the fl
 `last_good` finds the newest earlier revision that worked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any, Literal
 

@@ -1,7 +1,5 @@
 """Decides whether two revisions of a flow can run side by side, and explains why not. No I/O."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection, Iterator, Mapping

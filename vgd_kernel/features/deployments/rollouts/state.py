@@ -15,8 +15,6 @@ steps that the driver reports, so a clock jump, a stopped deployment or a server
 shortens nor ends a rollout.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal

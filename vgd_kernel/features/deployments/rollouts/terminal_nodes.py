@@ -1,7 +1,5 @@
 """Finds the terminal nodes (*ends*) of a flow, and matches them across revisions. No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping

@@ -1,7 +1,5 @@
 """Reads verdicts from the revisions of a deployment's history, as the REST API returns them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ Devices differ, so each is compared with itself before its update, and the evide
 devices is pooled. The central parts, which do not run on each device, are updated first.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any

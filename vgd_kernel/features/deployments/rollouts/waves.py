@@ -6,8 +6,6 @@ offline when a wave is chosen are skipped. One that goes offline during its wave
 because the change may be the cause. The caller decides whether to stop or roll back on failure.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """REST routes that deploy, inspect, start, stop, scale, move, roll back and delete flows."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -3,8 +3,6 @@
 It serves the editor's images, scripts and form choices, and manages the secrets of nodes.
 """
 
-from __future__ import annotations
-
 import json
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """REST routes for the devices of a deployment that runs on each device of a group."""
 
-from __future__ import annotations
-
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 

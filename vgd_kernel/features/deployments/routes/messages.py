@@ -1,7 +1,5 @@
 """REST routes that send messages and queries to a deployment, and read its output and log."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from pydantic import Field

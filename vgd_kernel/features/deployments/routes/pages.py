@@ -1,7 +1,5 @@
 """The REST route that issues tickets for the dashboards of flows; see `page_proxy`."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial

@@ -1,7 +1,5 @@
 """REST routes for rollouts, revision history, and promotions to stages."""
 
-from __future__ import annotations
-
 from pydantic import Field
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler

@@ -1,7 +1,5 @@
 """REST routes that preview a flow's access, and read or change a deployment's sandbox."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import PurePath
 from typing import Any, Literal

@@ -3,8 +3,6 @@
 Each change is labeled with the name of the deployed node that the secret belongs to.
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

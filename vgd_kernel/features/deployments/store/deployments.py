@@ -1,7 +1,5 @@
 """The tables of deployments and their revisions."""
 
-from __future__ import annotations
-
 import json
 import logging
 from collections.abc import Callable, Mapping

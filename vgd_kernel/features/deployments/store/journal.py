@@ -1,7 +1,5 @@
 """The table of each deployment's recent debug messages and log lines."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field

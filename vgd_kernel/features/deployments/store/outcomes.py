@@ -1,7 +1,5 @@
 """The table of revision outcomes; `deployments.rollouts.outcomes` defines their JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The table that records the last worker and epoch of each replica."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from vgd_kernel.system.sqlite import Database

@@ -1,7 +1,5 @@
 """The table of replicas' saved state: node states and contexts, one row per value."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Connections to a server's join port: direct, through an HTTP proxy, or to a reverse proxy."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import contextlib

@@ -1,7 +1,5 @@
 """The heartbeat intervals and timeouts (*paces*) of standard and metered uplinks."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

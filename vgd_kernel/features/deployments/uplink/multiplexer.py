@@ -4,8 +4,6 @@ A frame has a length, a kind, a stream number and data. Each stream has a separa
 that is not read blocks no other, and memory is bounded.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import struct

@@ -1,7 +1,5 @@
 """TLS inside a WebSocket, as asyncio streams. A listener also accepts plain TLS on its port."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import ssl

@@ -6,8 +6,6 @@ claims is adopted by whichever worker finds it, and a server decides where its m
 wire's receiver, or to the dead-letter queue.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

@@ -6,8 +6,6 @@ by both sides at the same time, and each stays in order. Other slots are not aff
 `vgd_kernel.features.deployments.canary`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import zlib
 from collections import deque

@@ -13,8 +13,6 @@
 *life* is one incarnation of a sender or receiver, from its start to its exit.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

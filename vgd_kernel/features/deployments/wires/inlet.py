@@ -16,8 +16,6 @@ numbered separately, and has this state:
 Connections need no monitoring, because a sender sends Open on every new one.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass, field
 from typing import assert_never

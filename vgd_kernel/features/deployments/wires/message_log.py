@@ -1,7 +1,5 @@
 """Stores the messages for one remote replica in a `DurableLog`, written and read in a thread."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import hashlib

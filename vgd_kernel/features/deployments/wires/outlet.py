@@ -31,8 +31,6 @@ The outlet cannot know whether a receiver crashed for another reason. So it blam
 the receiver crashed every time, the last time with no other message in flight.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from dataclasses import dataclass

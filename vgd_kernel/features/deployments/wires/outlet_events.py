@@ -1,7 +1,5 @@
 """The events, effects, size limits and batches of the `Outlet` state machine."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Unpacks and delivers a wire's messages from other workers; does the I/O for an `Inlet`."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

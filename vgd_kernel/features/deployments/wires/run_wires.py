@@ -21,8 +21,6 @@ Messages that a node holds (delay, join, batch), or is slow with, are acknowledg
 has stored them; see `vgd_kernel.engine.state.acknowledgements`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

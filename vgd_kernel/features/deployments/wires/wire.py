@@ -1,7 +1,5 @@
 """The sending end of a wire between workers; distributes messages to the receiving replicas."""
 
-from __future__ import annotations
-
 import itertools
 import zlib
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Buffers a replica's log lines and debug messages, and pushes them in numbered batches."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections import deque

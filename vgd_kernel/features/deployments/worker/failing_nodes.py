@@ -4,8 +4,6 @@ A successful message costs nothing here: counters are compared at each heartbeat
 least `MIN_MESSAGES`. A window stays open until further messages arrive, since errors may be late.
 """
 
-from __future__ import annotations
-
 import operator
 from collections import Counter
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ It leaves that port to a server on the same machine, and holds the server's port
 that server is down.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

@@ -1,7 +1,5 @@
 """One replica on a worker: its run, saved state, wires and recorded events."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Keeps a replica's connections to other workers as the server specifies (`control.wiring`)."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Mapping

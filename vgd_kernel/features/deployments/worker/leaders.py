@@ -1,7 +1,5 @@
 """Tracks the leading server from a worker, and searches for the next leader after a failover."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

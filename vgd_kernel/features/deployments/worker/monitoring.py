@@ -1,7 +1,5 @@
 """A worker's metrics and readiness probe, and its graceful drain on shutdown."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import math

@@ -1,7 +1,5 @@
 """`Order`: the request with which a server starts or updates a replica on a worker."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any

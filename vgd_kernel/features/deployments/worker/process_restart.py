@@ -1,7 +1,5 @@
 """Restarts a worker's process in place, so that a terminal or systemd sees no exit."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field

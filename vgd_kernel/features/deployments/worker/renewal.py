@@ -5,8 +5,6 @@ works after the worker's has expired. The response has a new certificate if one 
 revocation list, and the scheduler to join.
 """
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass
 

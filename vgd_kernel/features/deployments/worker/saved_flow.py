@@ -1,7 +1,5 @@
 """Saves a replica's start request (encrypted with AES-GCM) and its state on the worker's disk."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

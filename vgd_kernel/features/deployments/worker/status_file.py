@@ -1,7 +1,5 @@
 """The worker's status file, which lets `vgd worker status` work without a network or server."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -1,7 +1,5 @@
 """Generates, installs and removes the systemd unit that runs a worker as a service."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path

@@ -5,8 +5,6 @@ closes and rejoins later, while the flows keep running. A worker with a data dir
 (`vgd_kernel.features.deployments.worker.data_directory`) restarts them by itself after a reboot.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import faulthandler

@@ -1,7 +1,5 @@
 """Parses and validates the questions in messages and the JSON fields of document nodes."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any

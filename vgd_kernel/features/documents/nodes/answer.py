@@ -1,7 +1,5 @@
 """The answer node: answers a question from retrieved passages, and cites its sources."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """The chunk node: splits documents into passages that fit an embedding model."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The embed node: computes embedding vectors for text."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

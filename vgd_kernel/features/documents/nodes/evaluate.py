@@ -1,7 +1,5 @@
 """The evaluate node: scores a table of answers, or retrieval across runs."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

@@ -1,7 +1,5 @@
 """The rerank node: sorts passages by their relevance to the question, with a cross-encoder."""
 
-from __future__ import annotations
-
 from pydantic import Field
 
 from vgd_kernel.features.documents.model import (

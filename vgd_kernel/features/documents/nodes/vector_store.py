@@ -1,7 +1,5 @@
 """The vector store node: indexes documents without duplicates, and prunes deleted files."""
 
-from __future__ import annotations
-
 import os
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping

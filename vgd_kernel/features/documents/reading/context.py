@@ -1,7 +1,5 @@
 """`ReadContext`: the options, unread parts, and size and nesting limits while one file is read."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Literal

@@ -1,7 +1,5 @@
 """Reads EPUB books, whose chapters are HTML pages."""
 
-from __future__ import annotations
-
 from vgd_kernel.features.documents.model import Document
 from vgd_kernel.features.documents.reading import ocr, pages
 from vgd_kernel.features.documents.reading.context import ReadContext

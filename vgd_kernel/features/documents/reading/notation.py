@@ -1,7 +1,5 @@
 """Plain-text notation for superscripts, tables and hyphenated words, shared by all readers."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

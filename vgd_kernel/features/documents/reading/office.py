@@ -1,7 +1,5 @@
 """Reads Office, OpenDocument and RTF files by heading, slide or row, mostly with anydoc."""
 
-from __future__ import annotations
-
 import html
 import io
 import posixpath

@@ -1,7 +1,5 @@
 """Reads the visible text of HTML pages by heading, without menus and scripts."""
 
-from __future__ import annotations
-
 import base64
 import re
 from string import ascii_lowercase

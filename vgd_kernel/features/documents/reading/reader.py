@@ -3,8 +3,6 @@
 It implements `DocumentReader`, so it also lists folders and decodes text files.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import unicodedata

@@ -1,7 +1,5 @@
 """Converts documents to rows of ``vgd_chunks``: hash, JSON metadata and vector."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from typing import Any, NamedTuple

@@ -7,8 +7,6 @@ Connections are always apsw's. Many Pythons (pyenv's, macOS's) cannot load exten
 ``sqlite3``, and one SQLite everywhere means one behaviour everywhere.
 """
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable
 from pathlib import Path

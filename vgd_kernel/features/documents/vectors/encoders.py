@@ -5,8 +5,6 @@ needs a fraction of their memory; and with int8, whose scale is taken from the w
 the only way to make the vector of a text independent of its neighbours.
 """
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import json

@@ -6,8 +6,6 @@ whole question: a passage with all of an error code outscores the nearest vector
 six hardly moves anything. ``tests/bench/retrieval`` measures the result.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re

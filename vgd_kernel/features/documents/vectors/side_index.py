@@ -8,8 +8,6 @@ The number of lists to probe depends on the data, so each build measures it by f
 contain the true neighbors of sample rows.
 """
 
-from __future__ import annotations
-
 import math
 import zlib
 from collections.abc import Callable

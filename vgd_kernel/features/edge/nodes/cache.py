@@ -1,7 +1,5 @@
 """The cache node: stores the results of slow nodes on disk."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from functools import partial

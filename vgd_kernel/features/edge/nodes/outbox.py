@@ -1,7 +1,5 @@
 """The outbox node: stores messages on disk, and forwards them until they are delivered."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Callable, Mapping

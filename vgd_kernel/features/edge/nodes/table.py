@@ -1,7 +1,5 @@
 """The table node: an SQLite table that is replicated across workers."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from typing import Any, Literal, Self

@@ -4,8 +4,6 @@ Triggers only record the keys of modified rows (``vgd_touched``). `replica` comp
 their versions to find what was written.
 """
 
-from __future__ import annotations
-
 import json
 import sqlite3
 from collections.abc import Iterable

@@ -4,8 +4,6 @@ A worker's heartbeat reports the position of each table, and rows move only when
 changed. The work therefore grows with the number of devices, and an idle link has no extra traffic.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import math

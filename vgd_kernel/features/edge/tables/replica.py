@@ -5,8 +5,6 @@ All of this happens within one transaction.
 
 # ruff: noqa: S608 - names in statements are those of a checked schema; values are parameters
 
-from __future__ import annotations
-
 import json
 import sqlite3
 from collections.abc import Iterable, Sequence

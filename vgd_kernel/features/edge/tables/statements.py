@@ -1,7 +1,5 @@
 """Runs user SQL on the tables, with a time limit and access to rows only."""
 
-from __future__ import annotations
-
 import sqlite3
 import time
 from collections.abc import Collection, Mapping

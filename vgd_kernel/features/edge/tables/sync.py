@@ -5,8 +5,6 @@ changes travel through intermediate workers. The mesh admits only workers with c
 same authority. No server is involved.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import sqlite3

@@ -1,7 +1,5 @@
 """The tables of one machine: one SQLite file that its workers, servers and notebooks share."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import logging

@@ -10,8 +10,6 @@ version that had not seen it was written concurrently, which is a conflict. Conf
 the row, so every worker ends up with the same log.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field

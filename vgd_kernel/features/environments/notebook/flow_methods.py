@@ -1,7 +1,5 @@
 """The `Flow` method that installs a flow's packages."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from vgd_kernel.notebook.base_flow import BaseFlow

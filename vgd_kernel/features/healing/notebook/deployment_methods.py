@@ -1,7 +1,5 @@
 """`Deployment.healing`: the notebook API for incidents, remedies and dead letters."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from html import escape
 from typing import Any

@@ -1,7 +1,5 @@
 """Adds `Flow.set_history`, which configures a flow's run history."""
 
-from __future__ import annotations
-
 from vgd_kernel.model.document.history_limits import read_limits
 from vgd_kernel.notebook.base_flow import BaseFlow
 

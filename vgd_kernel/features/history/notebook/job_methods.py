@@ -1,7 +1,5 @@
 """The history of a job's runs, as methods of `Job`."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

@@ -3,8 +3,6 @@
 It supplies the secret store's values, and the flows and code of deployments, jobs and runs.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import Callable, Hashable, Iterator

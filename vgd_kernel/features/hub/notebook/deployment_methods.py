@@ -1,7 +1,5 @@
 """Adds sharing methods to `Deployment`."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from vgd_kernel.features.deployments.notebook.base_deployment import BaseDeployment

@@ -1,7 +1,5 @@
 """Adds methods to `Job` that share a job or its report."""
 
-from __future__ import annotations
-
 from vgd_kernel.features.hub.notebook.sharing import Shares, share_item
 from vgd_kernel.features.hub.sharing import Level
 from vgd_kernel.features.jobs.notebook.base_job import BaseJob

@@ -1,7 +1,5 @@
 """Notebook functions that create and list a hub user's shares."""
 
-from __future__ import annotations
-
 import contextlib
 import logging
 from typing import Any

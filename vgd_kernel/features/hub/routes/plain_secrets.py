@@ -1,7 +1,5 @@
 """REST route that finds an item's plaintext secrets before sharing, and moves them to the store."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from functools import partial

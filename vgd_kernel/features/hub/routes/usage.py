@@ -1,7 +1,5 @@
 """REST routes for a server's resource usage and limits."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 

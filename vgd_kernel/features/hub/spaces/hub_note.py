@@ -4,8 +4,6 @@ The service writes it, because its settings may come from a configuration that o
 read. Paths inside the folder are stored as relative paths, so the hub can be moved.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The daily usage ledger, a SQLite file that outlives flows, and the ``/usage`` report."""
 
-from __future__ import annotations
-
 import contextlib
 import math
 from collections.abc import Iterable, Mapping

@@ -1,7 +1,5 @@
 """Measures the CPU time and memory of process trees, and limits their CPU usage."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

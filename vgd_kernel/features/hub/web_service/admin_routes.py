@@ -3,8 +3,6 @@
 The routes and responses match those of a server, so the same client works for both.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from typing import Any

@@ -1,7 +1,5 @@
 """`configure`, which adds the ``vgd`` service to a ``jupyterhub_config.py``."""
 
-from __future__ import annotations
-
 import json
 import socket
 import sys

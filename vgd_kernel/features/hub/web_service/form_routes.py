@@ -4,8 +4,6 @@ A cookie cannot start a run, so the page gets a ticket, as in `page_routes`. The
 this job's form and report, with the permissions that its user has at the time of each request.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from tornado import web

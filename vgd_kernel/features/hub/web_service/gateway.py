@@ -1,7 +1,5 @@
 """The hub service's gateway: lists a user's spaces, and authorizes and proxies requests."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

@@ -3,8 +3,6 @@
 It reads each owner's permissions, and detects users and groups that were removed.
 """
 
-from __future__ import annotations
-
 import logging
 import math
 import secrets

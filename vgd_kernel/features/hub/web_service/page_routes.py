@@ -5,8 +5,6 @@ and its WebSocket therefore use a URL with a *ticket*, which stands for the visi
 one page. Every use of a ticket checks that login and the shares again.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import secrets

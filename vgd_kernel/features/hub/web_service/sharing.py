@@ -1,7 +1,5 @@
 """Stores and manages the hub's shares. Changes are audited and take effect immediately."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import threading

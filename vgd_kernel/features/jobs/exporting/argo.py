@@ -4,8 +4,6 @@ Argo substitutes ``{{…}}`` everywhere, and Kubernetes ``$(…)`` in a pod's va
 passed in variables, as JSON with these characters escaped, and never in the script.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re

@@ -11,8 +11,6 @@ The engine's own waiting (`engine.execution.waiting`) does not serve here, becau
 once for each event, not once for each set of parameters.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable

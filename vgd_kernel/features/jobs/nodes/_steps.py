@@ -4,8 +4,6 @@
 name. Its last key identifies the step that sent the message.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import Annotated, Any

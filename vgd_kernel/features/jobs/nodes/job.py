@@ -1,7 +1,5 @@
 """The job node: runs one of the server's jobs for every message."""
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 from pydantic import Field

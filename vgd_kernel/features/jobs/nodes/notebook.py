@@ -1,7 +1,5 @@
 """The notebook node: runs a Jupyter notebook for every message."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Iterable

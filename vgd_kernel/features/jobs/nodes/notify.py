@@ -1,7 +1,5 @@
 """The notify node: sends a notification to Slack, Teams or another service with Apprise."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The notebook API for the datasets of jobs: `datasets`, and the plan that refreshes them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, SupportsIndex, overload

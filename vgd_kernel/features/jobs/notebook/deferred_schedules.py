@@ -3,8 +3,6 @@
 ``vgd mcp`` builds flows this way, so that a job is created only after its flow has been saved.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar

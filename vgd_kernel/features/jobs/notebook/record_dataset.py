@@ -1,7 +1,5 @@
 """``vgd.record_dataset``: adds a dataset that code reads or writes to the current run."""
 
-from __future__ import annotations
-
 import glob
 import operator
 import os

@@ -1,7 +1,5 @@
 """``vgd.result`` and ``vgd.output``: store values and files with the current run."""
 
-from __future__ import annotations
-
 import math
 import sys
 from datetime import date

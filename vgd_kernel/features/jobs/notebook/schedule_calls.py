@@ -5,8 +5,6 @@ notebook, so a copy of the notebook has no jobs. Receipts hold only digests of a
 which may contain secrets.
 """
 
-from __future__ import annotations
-
 import json
 import logging
 import re

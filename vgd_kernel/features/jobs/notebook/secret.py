@@ -1,7 +1,5 @@
 """``vgd.secret``: reads a named secret in a notebook."""
 
-from __future__ import annotations
-
 import json
 import sys
 

@@ -1,7 +1,5 @@
 """REST routes to list, create, check, change, pause, approve, sandbox and delete jobs."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Sequence

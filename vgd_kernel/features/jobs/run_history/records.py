@@ -7,8 +7,6 @@ An input is copied again when it arrives, because a retry replays it. The sender
 wrong: a queued message changes if it shares a list or a dict with a node's state or a context.
 """
 
-from __future__ import annotations
-
 import time
 from collections import deque
 from collections.abc import Callable, Sequence

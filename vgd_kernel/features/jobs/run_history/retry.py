@@ -12,8 +12,6 @@ notebook that another run has executed since, because its files are no longer th
 cannot be continued correctly is refused with the reason.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Reads the stored history of a run. All functions here do blocking I/O."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator, Mapping

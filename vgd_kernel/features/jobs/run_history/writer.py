@@ -4,8 +4,6 @@ Each flow that the run starts gets a folder ``.history/NUMBER``. A thread rewrit
 once a second, so a process that is killed leaves a history too.
 """
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import contextlib

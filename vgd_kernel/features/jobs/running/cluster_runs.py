@@ -3,8 +3,6 @@
 It also refuses runs that a worker of release 0.2.0 would execute incorrectly.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

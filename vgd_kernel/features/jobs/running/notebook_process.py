@@ -3,8 +3,6 @@
 To start quickly, it skips the imports of papermill that no run needs.
 """
 
-from __future__ import annotations
-
 import gc
 import json
 import re

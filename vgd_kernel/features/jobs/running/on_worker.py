@@ -4,8 +4,6 @@ A worker that sees the run's folder (same machine or shared disk) runs there, as
 Any other uses a temporary folder and sends its files back.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import tempfile

@@ -1,7 +1,5 @@
 """Manages the child processes of job runs: prestarts them, sends tasks, and logs their output."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

@@ -1,7 +1,5 @@
 """Runs notebooks and flows, each in a process that can be stopped with its descendants."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

@@ -5,8 +5,6 @@ a kernel for another language) are unknown, so only their start is recorded. A n
 runs this module before its first cell, so it imports only the standard library.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Fetches a flow file from a web address or a git repository, within limits of size and time."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import re

@@ -6,8 +6,6 @@ The operator runs this file in pods whose image may be of an earlier release, so
 of the package.
 """
 
-from __future__ import annotations
-
 import contextlib
 import shutil
 import sys

@@ -4,8 +4,6 @@ The server is the authority, and renews the certificate of a running worker over
 Secret is what a container starts with, so it is renewed as well, after half of a lifetime.
 """
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterable, Mapping
 

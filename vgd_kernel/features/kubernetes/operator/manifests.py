@@ -1,7 +1,5 @@
 """Builds the Kubernetes objects that a resource owns, from the chart's pod template. No I/O."""
 
-from __future__ import annotations
-
 import copy
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """The operator's client for the platform server's REST API."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

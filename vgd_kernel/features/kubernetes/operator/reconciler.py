@@ -1,7 +1,5 @@
 """The reconciliation loop of one resource: compare, apply the differences, update the status."""
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import hmac

@@ -4,8 +4,6 @@ Only kopf's plain event handlers are used. Its other handlers copy every resourc
 annotation, which is limited to 256 KiB, and wait 60 s after an exception.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Helpers for the libp2p nodes: peer lookup, node status and payload conversion."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from typing import Any, Literal

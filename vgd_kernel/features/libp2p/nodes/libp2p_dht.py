@@ -1,7 +1,5 @@
 """The libp2p dht node: look-ups in the Kademlia DHT."""
 
-from __future__ import annotations
-
 from typing import Any, Literal
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """The libp2p out node, which writes to a new stream or replies on a message's stream."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """The libp2p-peer node: the peer that libp2p nodes share."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import ClassVar, Literal
 

@@ -1,7 +1,5 @@
 """The libp2p publish node, which sends messages to a gossipsub topic."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from vgd_kernel.features.libp2p.nodes._libp2p import COLOR, TAGS, TIMEOUT_S, as_bytes, join, name_of

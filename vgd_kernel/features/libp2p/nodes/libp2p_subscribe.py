@@ -1,7 +1,5 @@
 """The libp2p subscribe node: messages of a gossipsub topic."""
 
-from __future__ import annotations
-
 from pydantic import Field
 
 from vgd_kernel.features.libp2p.model import Arrival

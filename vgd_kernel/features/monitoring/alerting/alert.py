@@ -1,7 +1,5 @@
 """The data model of alerts and silences, for the store and the REST API."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Mapping

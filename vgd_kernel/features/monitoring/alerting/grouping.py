@@ -6,8 +6,6 @@ Alertmanager's ``group_wait`` and ``group_interval``. An alert that fires for le
 is never reported; one that resolves during the longer wait is reported as resolved.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass, replace

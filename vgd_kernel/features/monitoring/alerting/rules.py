@@ -1,7 +1,5 @@
 """Parses Prometheus rule files, and renders the templates of labels and annotations."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Iterator, Mapping

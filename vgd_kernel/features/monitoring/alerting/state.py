@@ -7,8 +7,6 @@ the wall clock neither fires nor resolves anything. A rule that cannot be evalua
 alerts unchanged.
 """
 
-from __future__ import annotations
-
 import math
 from collections import deque
 from collections.abc import Iterator, Sequence

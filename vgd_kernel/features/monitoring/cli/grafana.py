@@ -1,7 +1,5 @@
 """``vgd grafana``: print a Grafana dashboard for the platform's metrics."""
 
-from __future__ import annotations
-
 import argparse
 import json
 

@@ -1,7 +1,5 @@
 """``vgd top``: health, rates, errors, latency, queues and memory of every flow, live."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import shutil

@@ -1,7 +1,5 @@
 """Shared code of the InfluxDB nodes: sends requests, and converts times."""
 
-from __future__ import annotations
-
 import datetime
 import math
 from dataclasses import replace

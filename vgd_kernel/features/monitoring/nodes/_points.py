@@ -1,7 +1,5 @@
 """Converts payloads, including tables, to the points that InfluxDB stores."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """The settings and the handler that *influxdb out* and *influxdb batch* share."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import replace

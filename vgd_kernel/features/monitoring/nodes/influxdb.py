@@ -1,7 +1,5 @@
 """The influxdb config node: the address and credentials of a time series database."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, ClassVar, Literal
 

@@ -1,7 +1,5 @@
 """The influxdb batch node: writes points of several measurements."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The influxdb in node: queries a time series database."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import time

@@ -1,7 +1,5 @@
 """The influxdb out node: writes points."""
 
-from __future__ import annotations
-
 from pydantic import Field
 
 from vgd_kernel.features.monitoring.influx import Version

@@ -5,8 +5,6 @@ time alone can change its result: a rate until the last change has left its rang
 functions of time always.
 """
 
-from __future__ import annotations
-
 import math
 from array import array
 from bisect import bisect_right

@@ -1,7 +1,5 @@
 """PromQL operators and functions, as in Prometheus's ``functions.go``; IEEE 754, no exceptions."""
 
-from __future__ import annotations
-
 import math
 import operator
 from collections.abc import Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Parses a PromQL expression into a syntax tree, by precedence climbing."""
 
-from __future__ import annotations
-
 import re
 import warnings
 from dataclasses import replace

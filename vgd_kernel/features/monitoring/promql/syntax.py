@@ -1,7 +1,5 @@
 """The syntax tree of a PromQL expression."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """REST routes for alerts, their rules, and silences."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from pydantic import Field

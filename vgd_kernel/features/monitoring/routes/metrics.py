@@ -1,7 +1,5 @@
 """The ``/metrics`` endpoints, from which Prometheus scrapes all deployments and workers."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 

@@ -1,7 +1,5 @@
 """REST routes for the Operations panel and ``vgd top``: health, time series and plotly.js."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

@@ -4,8 +4,6 @@ At 100,000 samples a second, SQLite uses 39 % of a core with one row per sample,
 one row per five minutes of a series.
 """
 
-from __future__ import annotations
-
 import sys
 import zlib
 from array import array

@@ -4,8 +4,6 @@ Counters become rates, and buckets the percentiles of each interval. Replicas an
 flow are combined, and the flow ``""`` stands for all flows.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 

@@ -8,8 +8,6 @@ Deployments panel all show it.
 deployment's condition, as in ``vgd ps``, refined by the health for a running flow.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any

@@ -10,8 +10,6 @@ time, to which a gap adds five minutes at most, so a jump ahead (or a laptop tha
 deletes nothing.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import threading

@@ -5,8 +5,6 @@ type are rejected, secrets inside subflows are hidden, and ``admin_cors`` applie
 including login.
 """
 
-from __future__ import annotations
-
 from vgd_kernel.features.nodered.admin.server_lifecycle import ServedRuntime
 
 __all__ = ("ServedRuntime",)

@@ -4,8 +4,6 @@ If no tokens or users are configured, all requests are allowed. Sessions are sto
 ``.sessions.json``, so that they survive a restart. Source: Node-RED, ``editor-api/lib/auth``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 import time

@@ -1,7 +1,5 @@
 """`AdminApi`, the shared state of the admin API's handlers."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 Source: Node-RED, ``editor-api/lib/auth/index.js``; RFC 6749, section 4.3 and 5.2.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from vgd_kernel.features.nodered.admin.api import AdminApi

@@ -5,8 +5,6 @@ when it subscribes. Messages are batched into arrays of at most `BATCH`. Source:
 ``editor-api/lib/editor/comms.js`` and ``runtime/lib/api/comms.js``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Mapping

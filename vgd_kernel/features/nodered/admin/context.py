@@ -3,8 +3,6 @@
 Source: Node-RED, ``runtime/lib/api/context.js``.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from vgd_kernel.features.nodered.admin.api import AdminApi

@@ -1,7 +1,5 @@
 """A serializable request to read or delete context values in the process that owns them."""
 
-from __future__ import annotations
-
 import contextlib
 from dataclasses import dataclass
 from typing import Any

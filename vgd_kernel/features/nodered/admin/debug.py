@@ -1,7 +1,5 @@
 """``/debug``: switch debug nodes on and off."""
 
-from __future__ import annotations
-
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, status_answer
 from vgd_kernel.services.editor_actions import DEBUG_STATES, switch_node

@@ -1,7 +1,5 @@
 """``/diagnostics`` and ``/metrics``: data for bug reports, and Prometheus metrics."""
 
-from __future__ import annotations
-
 import locale
 import os
 import platform

@@ -3,8 +3,6 @@
 Source: Node-RED, ``editor-api/lib/admin/flows.js`` and ``runtime/lib/api/flows.js``.
 """
 
-from __future__ import annotations
-
 import logging
 import secrets
 from typing import Any, Literal

@@ -1,7 +1,5 @@
 """``/inject/:id``: trigger an inject node, or send a message to any node."""
 
-from __future__ import annotations
-
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, status_answer
 from vgd_kernel.services.editor_actions import press_node

@@ -4,8 +4,6 @@ A file of any type except ``flows`` starts with its metadata as comments: ``// n
 Source: Node-RED, ``storage/localfilesystem/library.js``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Mounts the admin API on the flows' HTTP server, and dispatches its requests."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Awaitable, Callable
 from dataclasses import replace

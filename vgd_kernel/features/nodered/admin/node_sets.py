@@ -5,8 +5,6 @@ Community types are grouped by ``origin.set``. Any other type is a separate set 
 package that defines it.
 """
 
-from __future__ import annotations
-
 import html
 import inspect
 import json

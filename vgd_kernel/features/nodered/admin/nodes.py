@@ -3,8 +3,6 @@
 Source: Node-RED, ``editor-api/lib/admin/nodes.js`` and ``runtime/lib/api/nodes.js``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Iterable, Iterator

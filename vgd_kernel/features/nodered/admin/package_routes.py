@@ -3,8 +3,6 @@
 The files are a package's ``resources``; the routes are those that it adds to ``RED.httpAdmin``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Callable, Mapping

@@ -5,8 +5,6 @@ unknown icons. There are no translations or editor plug-ins. Source: Node-RED,
 ``editor-api/lib/editor/ui.js`` and ``editor-api/lib/editor/locales.js``.
 """
 
-from __future__ import annotations
-
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, html_answer, json_answer, tagged
 from vgd_kernel.services.network.responses import Answer

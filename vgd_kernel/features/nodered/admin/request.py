@@ -1,7 +1,5 @@
 """Admin API requests, and response helpers that match Express."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import http

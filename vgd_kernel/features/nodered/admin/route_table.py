@@ -1,7 +1,5 @@
 """The admin API's routing table: method, path, permission and handler."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 

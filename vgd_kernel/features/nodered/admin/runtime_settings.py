@@ -1,7 +1,5 @@
 """``/settings``: the runtime's public settings, and each user's editor preferences."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

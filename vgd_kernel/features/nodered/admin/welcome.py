@@ -1,7 +1,5 @@
 """``GET /``: a welcome page, unless a browser asks and the editor is enabled."""
 
-from __future__ import annotations
-
 import html
 
 from vgd_kernel.features.nodered.admin.api import AdminApi

@@ -4,8 +4,6 @@ It handles the general canvas requests, ``flows.*`` for the draft and ``packages
 request to the process that owns its node.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping
 from functools import partial

@@ -4,8 +4,6 @@ The canvas learns from marks (``vgd.secrets``) which credentials are set. They a
 out and removed on the way in, so the flows file and its credentials keep Node-RED's format.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

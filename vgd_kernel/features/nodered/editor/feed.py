@@ -4,8 +4,6 @@ A client sends one message, its token or an empty text. It is disconnected when 
 grants access.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Mapping

@@ -3,8 +3,6 @@
 With ``--processes``, each process has its own `Viewer`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -4,8 +4,6 @@ A tab includes its nodes, the subflows of its instances, and the config nodes th
 *bond* joins tabs that must run together, and gives the reason.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping

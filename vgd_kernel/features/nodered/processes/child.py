@@ -1,7 +1,5 @@
 """Supervises one child process from the main process: starts, deploys to and restarts it."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import socket

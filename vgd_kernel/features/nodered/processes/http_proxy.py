@@ -4,8 +4,6 @@ The child registers its paths over the link. The main process matches requests a
 own nodes, with the same authentication, CORS and 404 pages, and forwards them through a tunnel.
 """
 
-from __future__ import annotations
-
 import contextlib
 import itertools
 import logging

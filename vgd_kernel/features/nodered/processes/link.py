@@ -4,8 +4,6 @@ A frame is a four-byte length followed by a list of the name and arguments, enco
 context values.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Callable, Mapping

@@ -5,8 +5,6 @@ their values to the main process. Then each receives its new entries, with the v
 tabs. A tab therefore never runs twice, and a moved tab loses only the messages on its wires.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Collection, Mapping, Sequence

@@ -6,8 +6,6 @@ tab restarts it, so a group stays in place unless a deployment restarts everythi
 another arrangement is clearly more balanced.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass

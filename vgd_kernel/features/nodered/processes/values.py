@@ -7,8 +7,6 @@ or whose process died, starts from that copy.
 `park` stops the nodes of a disabled tab without losing their values.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Collection, Container, Iterable, Iterator, Mapping
 from functools import partial

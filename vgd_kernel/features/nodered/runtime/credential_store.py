@@ -6,8 +6,6 @@ reencrypted with it. Without encryption they are plain JSON. A project has its o
 Nothing is written until everything has been read.
 """
 
-from __future__ import annotations
-
 import secrets
 from typing import Any
 

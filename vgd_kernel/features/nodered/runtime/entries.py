@@ -1,7 +1,5 @@
 """Parses and validates the entries of a flows file, storing equal values only once."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import msgspec

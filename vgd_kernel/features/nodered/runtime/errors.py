@@ -1,7 +1,5 @@
 """Runtime errors, with the codes of Node-RED's admin API."""
 
-from __future__ import annotations
-
 from vgd_kernel.model.errors import FlowError
 
 

@@ -5,8 +5,6 @@ the runtime's own state. Files are replaced atomically, and the previous version
 ``.NAME.backup``.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 from collections.abc import Callable

@@ -3,8 +3,6 @@
 Source: Node-RED, ``storage/localfilesystem/projects``. Version control is left to git itself.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ It holds the flows without their credentials, the revision, the current run and 
 Deployments are serialized, and each is saved before it starts.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import logging

@@ -5,8 +5,6 @@ All functions are pure. A node without ``x`` and ``y`` is a config node. Node-RE
 and ``removeFlow`` in ``runtime/lib/flows/index.js``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 This applies only to secrets for which Node-RED defines a credential.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

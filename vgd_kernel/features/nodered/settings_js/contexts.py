@@ -1,7 +1,5 @@
 """Migrates context values from a ``--state`` file to the default ``contextStorage`` store."""
 
-from __future__ import annotations
-
 import logging
 from contextlib import closing
 from pathlib import Path

@@ -4,8 +4,6 @@ The file is a program, so Node.js runs it, as Node-RED would. Where that fails, 
 for the names of security settings (*guards*) instead.
 """
 
-from __future__ import annotations
-
 import json
 import logging
 import posixpath

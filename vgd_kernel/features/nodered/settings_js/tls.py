@@ -1,7 +1,5 @@
 """Builds a TLS context from the ``https`` setting (Node.js's ``https.createServer`` options)."""
 
-from __future__ import annotations
-
 import base64
 import ssl
 import tempfile

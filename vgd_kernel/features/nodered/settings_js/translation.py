@@ -6,8 +6,6 @@ It also builds the settings for Node-RED's own runtime, and lists the core nodes
 there.
 """
 
-from __future__ import annotations
-
 import logging
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """The predict node: runs a trained model on a message's payload."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Mapping
 from typing import Any, ClassVar, Literal

@@ -4,8 +4,6 @@ Every driver is a `Driver`. One that can commit several messages with a single f
 inherits from `SharingDriver` or `PipeliningDriver`.
 """
 
-from __future__ import annotations
-
 import contextlib
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """Stores a column of JSON documents in DuckDB, in the type that `json_types` chooses."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

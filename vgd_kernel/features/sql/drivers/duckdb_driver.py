@@ -6,8 +6,6 @@ must therefore all open it the same way, and each reaches its functions through 
 An ``INSERT … VALUES`` for many rows becomes one ``INSERT … SELECT``.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import os

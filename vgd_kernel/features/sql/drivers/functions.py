@@ -5,8 +5,6 @@ record the missing request and return a placeholder. The transaction is then rol
 with the responses.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any
 

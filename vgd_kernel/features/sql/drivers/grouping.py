@@ -1,7 +1,5 @@
 """Decides which statements and messages may be committed together."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import Any
 

@@ -4,8 +4,6 @@ Behind a pooler, it leaves nothing in the server's session: its statements are u
 settings are `LocalSettings`.
 """
 
-from __future__ import annotations
-
 import contextlib
 import time
 from collections.abc import Iterable, Iterator, Sequence

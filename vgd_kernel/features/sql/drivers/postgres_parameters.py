@@ -5,8 +5,6 @@ or one parameter, as in ``GROUP BY``. ``:name IS NULL`` implies no type, and a l
 or JSON. Only the server knows which, so it describes the statement, which does not run it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta

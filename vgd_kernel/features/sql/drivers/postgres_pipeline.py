@@ -9,8 +9,6 @@ unnamed and settings are local, so nothing is left in the session of a transacti
 See "Pipeline Mode" in libpq's manual; psycopg's own pipeline would need a cursor for each result.
 """
 
-from __future__ import annotations
-
 import selectors
 from collections.abc import Sequence
 from dataclasses import dataclass, field

@@ -8,8 +8,6 @@ sessions or transactions, and this gives the same results with both.
 Only ``SET`` commands are repeated, because ``SET TRANSACTION`` must precede the first query.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import replace

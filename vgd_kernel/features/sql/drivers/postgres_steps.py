@@ -7,8 +7,6 @@ a step that fails when the columns have changed. Other messages are left to the 
 
 # ruff: noqa: S608 - all names are quoted
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime

@@ -6,8 +6,6 @@ straight to psycopg, for speed and for COPY; `_cursor` makes its errors look lik
 The module also detects the result columns whose values change on their way into Python.
 """
 
-from __future__ import annotations
-
 import contextlib
 import importlib.util
 import math

@@ -4,8 +4,6 @@ A NULL never changes the other values of its column. Results are also serialized
 from a sandbox.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

@@ -6,8 +6,6 @@ timeout or a read-only account does not. The codes are from "PostgreSQL Error Co
 MariaDB's "Error Code Reference", whose numbers below 1900 are MySQL's too.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from typing import Any

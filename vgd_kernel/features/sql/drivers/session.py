@@ -1,7 +1,5 @@
 """A blocking database session that implements transactions and limits for all engines."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 import time

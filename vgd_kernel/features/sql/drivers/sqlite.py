@@ -1,7 +1,5 @@
 """The sql node's SQLite driver, with sqlite-vec and the SQL functions that call models."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import re

@@ -4,8 +4,6 @@ Results never depend on a time's format (its *spelling*). A statement stores tim
 format. It compares with a collation only where formats differ, because that prevents index use.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime

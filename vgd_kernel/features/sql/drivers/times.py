@@ -1,7 +1,5 @@
 """Lets SQL's date functions use the data's time zone."""
 
-from __future__ import annotations
-
 import re
 from datetime import datetime
 from typing import Any

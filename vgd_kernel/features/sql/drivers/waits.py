@@ -5,8 +5,6 @@ may be inconclusive: a pooler hides which session is ours, and may have no conne
 question. The write then gets another attempt, in which PostgreSQL's own lock timeout decides.
 """
 
-from __future__ import annotations
-
 import math
 import threading
 import time

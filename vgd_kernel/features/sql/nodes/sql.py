@@ -1,7 +1,5 @@
 """The sql node: runs SQL in SQLite, DuckDB or on a database server."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import ClassVar, Literal, Self
 

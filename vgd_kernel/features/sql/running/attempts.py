@@ -4,8 +4,6 @@ Neither skipping nor repeating a write is always right. So each causes a warning
 known to leave the same rows as a single attempt.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import hashlib

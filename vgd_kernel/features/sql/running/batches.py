@@ -1,7 +1,5 @@
 """Groups an sql node's messages into transactions."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Asks a database what the names in a node's SQL refer to, and gives them their dataset names."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ The SQL is analyzed once, after its first transaction, when the tables and views
 exist. A name that the database does not know then is an incoming table or a system table.
 """
 
-from __future__ import annotations
-
 import asyncio
 import glob
 import os

@@ -5,8 +5,6 @@ table that lacks columns gets one for each name in the SQL that could be its col
 column has no effect, unless ``*`` selects it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any

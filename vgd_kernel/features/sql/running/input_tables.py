@@ -1,7 +1,5 @@
 """Collects the named tables that reach an sql node on several wires."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator, Sequence
 

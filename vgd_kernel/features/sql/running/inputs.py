@@ -3,8 +3,6 @@
 Text that the SQL uses as numbers is converted, and empty columns get their stored types.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Callable, Iterable, Sequence

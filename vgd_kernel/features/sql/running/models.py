@@ -1,7 +1,5 @@
 """Calls the embedding and chat models for SQL functions."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from functools import cached_property

@@ -11,8 +11,6 @@ A transaction is one item of the outbox, so that it is always read whole. An emp
 each of its further messages, so that the length of the outbox is the number of messages.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import Awaitable, Callable, Sequence

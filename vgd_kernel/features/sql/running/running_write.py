@@ -1,7 +1,5 @@
 """A write that keeps running while the outbox takes over its messages."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

@@ -1,7 +1,5 @@
 """Compares the columns of a query's result with those that its watermark remembers."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from itertools import zip_longest

@@ -4,8 +4,6 @@ The first message still opens the database and runs the setup, because an upstre
 replace or delete the file.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

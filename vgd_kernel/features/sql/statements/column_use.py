@@ -3,8 +3,6 @@
 Names are in lowercase. A statement without a syntax tree adds nothing to an answer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import lru_cache
 

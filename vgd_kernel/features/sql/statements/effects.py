@@ -3,8 +3,6 @@
 A statement that cannot be parsed may write, unless it is a query without any keyword that writes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from itertools import pairwise

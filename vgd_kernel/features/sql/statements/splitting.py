@@ -5,8 +5,6 @@ part of the SQL. A statement's keywords only decide how it is run; the engine en
 do. This module uses tokens alone, because SQL must run alike whether or not `syntax` can parse it.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Finds the tables and files that a statement reads and writes, by their names in its text."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Converts a message's tables and parameters to SQL types and values that a database can load."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace

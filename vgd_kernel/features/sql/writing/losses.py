@@ -3,8 +3,6 @@
 The user's own statements are not checked: they mean what their engine says.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from datetime import date, timedelta

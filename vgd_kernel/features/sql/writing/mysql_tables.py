@@ -1,7 +1,5 @@
 """Stores incoming tables on MariaDB and MySQL."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta

@@ -7,8 +7,6 @@ Each row has a mock in ``tests/tools/api_mocks.py``, and a row in
 ``notebooks/reference/api-loads.md``. A test compares the three.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """Reads what a response says about the other pages: links, totals and flags."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator

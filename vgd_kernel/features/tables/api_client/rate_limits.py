@@ -1,7 +1,5 @@
 """Reads how long a server asks a client to wait."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 from datetime import datetime

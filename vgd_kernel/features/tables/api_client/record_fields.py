@@ -3,8 +3,6 @@
 APIs omit empty fields, so a field counts as missing only if every earlier record had it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 
 from vgd_kernel.features.tables.api_client.responses import Record, leaves

@@ -1,7 +1,5 @@
 """Sends the requests of *read api*, with credentials, redirects and retries."""
 
-from __future__ import annotations
-
 import asyncio
 import copy
 import json

@@ -1,7 +1,5 @@
 """Parses the response for one page of an API, and finds its records."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import dataclass

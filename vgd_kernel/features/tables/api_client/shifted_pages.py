@@ -4,8 +4,6 @@ A record that is created or changed during a read moves others across the border
 rows can also be real, so only the keys of an upsert, which would refuse them, make them repeats.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from typing import Any

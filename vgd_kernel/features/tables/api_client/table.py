@@ -4,8 +4,6 @@ Unlike *read table*, it does not infer numbers from strings. A daily load sees f
 time, so postal codes would be numbers on one day and text on the next.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Mapping
 

@@ -6,8 +6,6 @@ and a DataFrame for what is a few lists here. Source: Plotly's figure reference.
 `completed` chooses suitable columns for the chart settings that are left empty.
 """
 
-from __future__ import annotations
-
 import datetime
 import math
 import re

@@ -1,7 +1,5 @@
 """Finds the group key of the table that reaches a chart, from the settings of the earlier steps."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 The server serves it too, so this module does not import pandas, as `page` does.
 """
 
-from __future__ import annotations
-
 from importlib.util import find_spec
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """``vgd watch``: runs a script or a notebook, and reports its pandas steps and findings."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import signal

@@ -6,8 +6,6 @@ their order. So a key that occurs several times gives no more changes than neces
 leaves rows without a partner, a second attempt begins with the rows at the same positions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 import numpy as np

@@ -3,8 +3,6 @@
 The options are formats, encodings and separators. A path may be a template (`path_templates`).
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Adds rows to an existing file, matching the columns by name."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

@@ -4,8 +4,6 @@ Tables and names are in the XML parts of an xlsx file (ECMA-376, part 1, section
 18.2.5). Calamine has no defined names, and openpyxl finds tables only by loading every cell.
 """
 
-from __future__ import annotations
-
 import contextlib
 import posixpath
 import re

@@ -1,7 +1,5 @@
 """Stores files in a bucket of S3 or of a similar service."""
 
-from __future__ import annotations
-
 import mimetypes
 import shutil
 import tempfile

@@ -1,7 +1,5 @@
 """Holds a file's raw cells in Arrow arrays before type inference, and makes column names unique."""
 
-from __future__ import annotations
-
 import datetime
 from collections import Counter
 from collections.abc import Sequence

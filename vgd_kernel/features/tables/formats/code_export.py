@@ -1,7 +1,5 @@
 """Generates the pandas code that reads a file like *read table*, for ``flow.to_python()``."""
 
-from __future__ import annotations
-
 import re
 import time
 from dataclasses import replace

@@ -3,8 +3,6 @@
 `type_column` asks each of `_READERS` in turn, and the first one that applies gives the result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import field, replace
 from typing import Any

@@ -4,8 +4,6 @@ A decision that loses nothing is a note. A warning means that a value was droppe
 that the file has two equally valid readings.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from functools import partial

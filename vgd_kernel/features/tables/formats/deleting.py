@@ -1,7 +1,5 @@
 """Removes or marks the rows of Parquet files whose keys the source no longer has."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Reads CSV and other delimited text. Large files use Arrow, with Python's csv as fallback."""
 
-from __future__ import annotations
-
 import contextlib
 import copy
 import re

@@ -1,7 +1,5 @@
 """Detects and decodes a table file's encoding, with errors that point to the form's field."""
 
-from __future__ import annotations
-
 import codecs
 
 from vgd_kernel.features.tables.formats.options import Options, Reading, TableError

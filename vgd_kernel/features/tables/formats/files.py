@@ -4,8 +4,6 @@ It also reads Parquet and Feather, repairing time types that Arrow misreads, and
 configured column types.
 """
 
-from __future__ import annotations
-
 import base64
 import re
 from collections.abc import Callable, Iterable, Iterator

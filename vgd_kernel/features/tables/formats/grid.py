@@ -1,7 +1,5 @@
 """Builds table columns from the raw rows of a spreadsheet or a small or irregular text file."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial

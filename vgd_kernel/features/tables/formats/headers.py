@@ -1,7 +1,5 @@
 """Finds the columns of local files without reading much of them."""
 
-from __future__ import annotations
-
 import tempfile
 from dataclasses import replace
 from pathlib import Path

@@ -3,8 +3,6 @@
 All files of a folder get the same type, because readers take the types from one of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager
 from functools import partial

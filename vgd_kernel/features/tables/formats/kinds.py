@@ -1,7 +1,5 @@
 """Infers a text column's type by counting the cells of each type, so row order has no effect."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections import Counter

@@ -1,7 +1,5 @@
 """Detects a table's header and footer among the rows of a text file or sheet."""
 
-from __future__ import annotations
-
 import itertools
 import re
 from collections import Counter

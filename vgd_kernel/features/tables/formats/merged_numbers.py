@@ -6,8 +6,6 @@ For the others, the readers collect the distinct *fractions*, the digits after t
 two of those are equal as numbers, such as 1 and 10, is the column read again to find such a pair.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 

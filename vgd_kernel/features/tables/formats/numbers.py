@@ -1,7 +1,5 @@
 """Parses numbers in many locales: ``1.234,5``, ``1 234.5``, ``(12)``, ``3 €``, ``4 %``."""
 
-from __future__ import annotations
-
 import re
 from decimal import Decimal
 from functools import partial

@@ -1,7 +1,5 @@
 """The places that hold a partitioned table: a local folder, or a prefix in a bucket."""
 
-from __future__ import annotations
-
 import contextlib
 import tempfile
 from collections.abc import Iterator

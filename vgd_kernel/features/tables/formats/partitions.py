@@ -1,7 +1,5 @@
 """Hive-style partitions: column values in folder names, as in ``year=2024/region=North``."""
 
-from __future__ import annotations
-
 import datetime
 import re
 from collections.abc import Iterable, Sequence

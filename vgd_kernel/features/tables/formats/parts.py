@@ -1,7 +1,5 @@
 """The parts of a table, which are files or sheets: reading one, and comparing their columns."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any

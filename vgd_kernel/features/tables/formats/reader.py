@@ -4,8 +4,6 @@ Each file or sheet becomes a part, except that `similar_files` may share one. `r
 the parts that disagree about a column's type or notation, and `concatenating` makes one table.
 """
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Iterator
 from dataclasses import replace

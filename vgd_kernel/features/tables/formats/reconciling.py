@@ -1,7 +1,5 @@
 """Rereads the files of one table where they disagree about a column's notation or type."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

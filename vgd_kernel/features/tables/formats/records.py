@@ -1,7 +1,5 @@
 """Readers for formats with named fields: JSON, JSON Lines and SQLite."""
 
-from __future__ import annotations
-
 import json
 import re
 import sqlite3

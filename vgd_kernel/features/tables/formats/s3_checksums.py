@@ -4,8 +4,6 @@ Over HTTPS, they come in a trailer with the encoding ``aws-chunked``, which many
 Amazon's refuse. See https://github.com/boto/boto3/issues/4392.
 """
 
-from __future__ import annotations
-
 from typing import Any
 from urllib.parse import urlsplit
 

@@ -1,7 +1,5 @@
 """Closes the connections of an S3 file system in the event loop that has opened them."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

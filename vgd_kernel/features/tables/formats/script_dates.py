@@ -1,7 +1,5 @@
 """Writes a table's dates in a chosen format. It is plain pandas, copied into exported scripts."""
 
-from __future__ import annotations
-
 import datetime
 
 import pandas as pd

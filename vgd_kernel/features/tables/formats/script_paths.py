@@ -1,7 +1,5 @@
 """Path templates as Python code, for exported pandas scripts, which use today's date."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Callable

@@ -4,8 +4,6 @@ A script does not guess. It expects the layout and the types of the day of its e
 for a file that *read table* would read in another way.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from pathlib import Path

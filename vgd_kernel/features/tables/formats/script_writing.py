@@ -1,7 +1,5 @@
 """Plain pandas functions that write table files, copied into exported scripts."""
 
-from __future__ import annotations
-
 import datetime
 import itertools
 import json

@@ -5,8 +5,6 @@ if it has a *witness*: a cell that rules out the other readings, as 2.5 does bes
 cells of a file without one are converted on their own.
 """
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import Any, NamedTuple
 

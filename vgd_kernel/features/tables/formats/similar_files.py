@@ -12,8 +12,6 @@ file is only checked for what could lead the detection to another result:
 Any other file is left to the caller, who reads it alone and so reports what is special about it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Finds, downloads and unpacks the table files at a path, folder, glob pattern or URL."""
 
-from __future__ import annotations
-
 import bz2
 import glob
 import gzip

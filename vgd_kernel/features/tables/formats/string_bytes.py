@@ -3,8 +3,6 @@
 A test may answer yes for a column without such a cell, but never no for one that has it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Decides whether the last row of a table is its total, by adding up the rows above it."""
 
-from __future__ import annotations
-
 import datetime
 import math
 import re

@@ -1,7 +1,5 @@
 """Estimates the size of a file whose format is compressed, without unpacking it."""
 
-from __future__ import annotations
-
 import zipfile
 from pathlib import Path
 

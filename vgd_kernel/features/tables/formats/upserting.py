@@ -1,7 +1,5 @@
 """Replaces the rows of Parquet files that have the same keys as incoming rows."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Sequence
 from pathlib import Path

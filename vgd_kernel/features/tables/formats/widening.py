@@ -1,7 +1,5 @@
 """Finds the column types that hold both the stored rows of Parquet files and incoming ones."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import reduce

@@ -1,7 +1,5 @@
 """Reads Excel (xlsx, xlsm, xlsb, xls) and LibreOffice (ods) sheets with calamine."""
 
-from __future__ import annotations
-
 import contextlib
 import html
 import re

@@ -3,8 +3,6 @@
 They run the code of "group rows", so an aggregate is the same wherever it is used.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

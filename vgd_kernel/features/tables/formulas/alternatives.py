@@ -1,7 +1,5 @@
 """Converts the alternatives in a formula, such as the branches of ``if``, to a common type."""
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

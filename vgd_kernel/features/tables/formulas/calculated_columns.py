@@ -3,8 +3,6 @@
 Such a column is named after its formula, so errors, warnings and exported scripts make sense.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Iterator, Mapping
 
 from vgd_kernel._dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The formula functions that convert and replace values, such as ``cast``."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any

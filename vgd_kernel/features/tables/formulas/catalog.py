@@ -1,7 +1,5 @@
 """Collects the functions of the formula language from the modules that declare them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import cache
 from importlib import import_module

@@ -6,8 +6,6 @@ missing value is missing, and so is logic with a missing boolean unless it serve
 Dates count in days.
 """
 
-from __future__ import annotations
-
 import ast
 import datetime
 import operator

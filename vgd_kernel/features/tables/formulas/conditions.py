@@ -1,7 +1,5 @@
 """`Condition`: a test of a column that is chosen in a form, and compiled like a formula."""
 
-from __future__ import annotations
-
 from typing import Literal
 
 from pydantic import Field

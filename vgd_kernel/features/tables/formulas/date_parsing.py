@@ -1,7 +1,5 @@
 """The functions of the ``str`` namespace that parse dates and times."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from vgd_kernel.features.tables.formulas.declaration import IN_BATCHES, Function

@@ -1,7 +1,5 @@
 """`Function`: the one declaration of a formula function, and the check of a call against it."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections.abc import Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The ``dt`` namespace: functions of dates and durations, as polars names and defines them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The basic functions of the formula language, and `call`, which writes the code of any."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The formula functions for missing values, for choices and across the columns of a row."""
 
-from __future__ import annotations
-
 import string
 from collections.abc import Callable, Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@
 and their quotient. So each aggregate is computed in one place, whatever formula it is part of.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial, reduce

@@ -1,7 +1,5 @@
 """The ``list`` namespace: the items of split text, or of a column of lists."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Shared code of the functions in the ``str``, ``dt`` and ``list`` namespaces."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The formula functions of numbers that are spelled as in polars."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The formula functions that look at earlier or later rows, or compare a row with the others."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Equivalents and advice for names that pandas, SQL, Excel or polars have and formulas lack."""
 
-from __future__ import annotations
-
 from difflib import get_close_matches
 
 EQUIVALENTS = {

@@ -18,8 +18,6 @@ no escaping. Keywords and functions are case-insensitive. Only `WORDS` are reser
 can be named ``end`` or ``case``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Container, Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Finds the regular expressions that mean the same to polars as to the pandas helpers."""
 
-from __future__ import annotations
-
 import re
 
 _ESCAPE = r"\\[dDwWsStnr]|\\[ -/:;=?@\[-`{-~]"

@@ -1,7 +1,5 @@
 """Rounds formulas with divisions exactly, by dividing last: ``round(p * (1 / 12), 2)``."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

@@ -1,7 +1,5 @@
 """The ``str`` namespace: functions of text with the names, arguments and results of polars."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

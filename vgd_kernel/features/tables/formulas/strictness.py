@@ -1,7 +1,5 @@
 """Strict functions, which fail where a value would otherwise become an empty cell."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar

@@ -3,8 +3,6 @@
 `Scope` looks up columns, converts values between types and reports errors.
 """
 
-from __future__ import annotations
-
 import ast
 import datetime
 import math

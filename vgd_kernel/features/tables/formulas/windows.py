@@ -3,8 +3,6 @@
 ``over`` only sets `Scope.window`. The functions inside it pass that on to their pandas helpers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 

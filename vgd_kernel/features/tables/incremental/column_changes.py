@@ -4,8 +4,6 @@ A change of the source's columns does not touch its rows' watermark column, so t
 loaded before keep their old shape until the watermark is reset.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """The rules by which *sql* and *write table* remove or mark the rows that their source has lost."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import Iterator, Sequence

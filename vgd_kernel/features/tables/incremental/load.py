@@ -1,7 +1,5 @@
 """Gets a source's watermark from its job, and proposes the next one."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

@@ -5,8 +5,6 @@ replayed later, as in a retry from a node, cannot remove rows by outdated keys. 
 source that takes nothing from its messages offers its keys from its start.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from typing import Any

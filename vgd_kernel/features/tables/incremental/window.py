@@ -1,7 +1,5 @@
 """Selects the records that a job has not loaded yet, and computes its next watermark."""
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import json

@@ -3,8 +3,6 @@
 The fields that read columns are those that the step's form declares with a column widget.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

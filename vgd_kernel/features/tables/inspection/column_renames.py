@@ -1,7 +1,5 @@
 """Plans the edits that let the steps after a renamed column use its new name."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 from graphlib import CycleError, TopologicalSorter
 from typing import Any

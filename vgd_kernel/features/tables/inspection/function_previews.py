@@ -5,8 +5,6 @@ neither use the flow's files nor connect to anything. If that is not enough for 
 machine has no such sandbox, later steps use the table from the last run.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable
 from typing import Any

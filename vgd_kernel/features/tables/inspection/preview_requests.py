@@ -1,7 +1,5 @@
 """Sends the HTTP requests of previews."""
 
-from __future__ import annotations
-
 import contextlib
 from dataclasses import dataclass, field
 

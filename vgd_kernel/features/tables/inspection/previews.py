@@ -4,8 +4,6 @@ The flow's kernel handles them: paths resolve as in a run, and a large table doe
 server.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import os

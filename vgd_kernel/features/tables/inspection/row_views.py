@@ -1,7 +1,5 @@
 """Presents dropped, unmatched and traced rows as tables and sentences for the data panel."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from pathlib import PurePath

@@ -1,7 +1,5 @@
 """Gives the previews of the steps behind a form the values of its last submission."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

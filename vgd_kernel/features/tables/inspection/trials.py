@@ -4,8 +4,6 @@ Such a step costs money, so it has no automatic preview; see `NodeSpec.table_mod
 its kind come directly before it and have not run, the same rows pass through them first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, Protocol, runtime_checkable
 

@@ -3,8 +3,6 @@
 A flow rejects such a node, and its form would then have no columns or functions to complete.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Computes a node's preview input from upstream previews and the messages of earlier runs."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence

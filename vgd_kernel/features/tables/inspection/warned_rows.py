@@ -1,7 +1,5 @@
 """Finds the rows that a node's warnings are about, by repeating its step or its read."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """`Frames`: the rows of sent tables, as they were retained or else computed again."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

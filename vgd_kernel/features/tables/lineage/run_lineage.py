@@ -1,7 +1,5 @@
 """`RunLineage`: the dropped, unmatched and source rows of a node in a run."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from pathlib import PurePath
 from typing import Any

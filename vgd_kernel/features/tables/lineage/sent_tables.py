@@ -1,7 +1,5 @@
 """Finds the retained messages from which a node's table was made, back to the sources."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple

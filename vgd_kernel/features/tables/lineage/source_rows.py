@@ -1,7 +1,5 @@
 """The result of a trace: the rows of each source, labeled with where they are."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any

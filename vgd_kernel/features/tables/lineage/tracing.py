@@ -1,7 +1,5 @@
 """`Lineage`: the dropped, unmatched and source rows of a table, whatever has computed it."""
 
-from __future__ import annotations
-
 import operator
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Iterable, Sequence

@@ -1,7 +1,5 @@
 """Finds the rows of a join that have a partner in the other table, whether or not it keeps them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The add column node: a column that is calculated from others."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator
 from typing import ClassVar, Literal

@@ -1,7 +1,5 @@
 """The anomaly node: detects outliers in a stream of numbers or in a table."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from itertools import count

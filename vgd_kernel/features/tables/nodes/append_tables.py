@@ -1,7 +1,5 @@
 """The append tables node: concatenates the rows of any number of tables."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Any, ClassVar

@@ -1,7 +1,5 @@
 """The check table node: validates a table, and fails or routes its bad rows to output 2."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator, Sequence
 from typing import Any, Literal

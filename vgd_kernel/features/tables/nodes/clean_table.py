@@ -1,7 +1,5 @@
 """The clean table node: fills or drops missing values, and trims, replaces or converts cells."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any, Literal, NamedTuple

@@ -1,7 +1,5 @@
 """The dataframe node: rows to a pandas DataFrame and back."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any, ClassVar, Literal
 

@@ -1,7 +1,5 @@
 """The dates and text node: parses, formats and transforms date and string columns."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The filter rows node: the rows of a table that meet conditions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Literal
 

@@ -1,7 +1,5 @@
 """The forecast node: predicts future values of a stream of numbers or a table."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from dataclasses import astuple
 from itertools import pairwise

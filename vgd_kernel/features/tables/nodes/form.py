@@ -1,7 +1,5 @@
 """The form node: serves a page with fields, and runs the following steps for each submission."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from pydantic import Field, field_validator

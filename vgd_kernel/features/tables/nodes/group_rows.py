@@ -1,7 +1,5 @@
 """The group rows node: one row with sums, averages and counts for each group."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import ClassVar, Self
 

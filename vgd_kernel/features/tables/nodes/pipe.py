@@ -1,7 +1,5 @@
 """The pipe node: transforms a table with the user's own pandas function."""
 
-from __future__ import annotations
-
 import ast
 import asyncio
 import json

@@ -1,7 +1,5 @@
 """The pivot table node: values of a column become columns, or columns become rows."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import ClassVar, Literal
 

@@ -1,7 +1,5 @@
 """The plot node: a chart of the rows of a message, or of the last ones of a stream."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Sequence

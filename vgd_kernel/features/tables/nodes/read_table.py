@@ -1,7 +1,5 @@
 """The read table node: reads CSV, Excel and other files into a DataFrame."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time

@@ -1,7 +1,5 @@
 """The resample node: one row for each period of time, including periods without data."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import ClassVar, Literal
 

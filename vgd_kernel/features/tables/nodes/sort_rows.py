@@ -1,7 +1,5 @@
 """The sort rows node: a table in the order of some columns."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from pydantic import Field

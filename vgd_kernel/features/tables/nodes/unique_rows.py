@@ -1,7 +1,5 @@
 """The unique rows node: a table without its duplicates, or a sample of it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Literal
 

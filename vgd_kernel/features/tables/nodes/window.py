@@ -1,7 +1,5 @@
 """The window node: ranks, running sums and other values from the rows of a group."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import ClassVar, Literal

@@ -1,7 +1,5 @@
 """Writes the helpers of an exported script to a module, without overwriting a user's file."""
 
-from __future__ import annotations
-
 import hashlib
 import keyword
 import sys

@@ -1,7 +1,5 @@
 """The implementation of `NodeRef.dropped_rows`, ``unmatched_rows`` and ``source_rows``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import cast
 

@@ -4,8 +4,6 @@ Each node generates its own lines (`WritesPandas`). They depend on the column ty
 reads the tables and runs the steps, but writes no files.
 """
 
-from __future__ import annotations
-
 import builtins
 import keyword
 import re

@@ -10,8 +10,6 @@
 Everything is computed on demand from the retained data. The next run discards it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from abc import ABC, abstractmethod

@@ -4,8 +4,6 @@ Lines are only cut between the parts of their syntax tree, and never regenerated
 literals keep their spelling. A line that fits no case here stays long, which is still correct.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Set
 from graphlib import TopologicalSorter

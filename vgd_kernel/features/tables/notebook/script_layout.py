@@ -4,8 +4,6 @@ Helpers must be defined before they run, so the pipeline is a function that the 
 It declares its variables ``global``, because programs import or execute a script to read them.
 """
 
-from __future__ import annotations
-
 import ast
 import dis
 import textwrap

@@ -1,7 +1,5 @@
 """The live canvas of a recording, which follows it after each cell."""
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from typing import Any

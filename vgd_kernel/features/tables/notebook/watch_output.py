@@ -1,7 +1,5 @@
 """The part of a watch's cell output that a notebook saves: its summary, as data and as an image."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import replace

@@ -4,8 +4,6 @@ An exported script contains the source of those that it uses, so it treats new d
 does. Of this project, they may therefore import only each other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from functools import cache, lru_cache
 from importlib import import_module

@@ -1,7 +1,5 @@
 """Column arithmetic, rounding and comparisons that avoid float errors and integer overflow."""
 
-from __future__ import annotations
-
 import decimal
 import operator
 from typing import Any

@@ -6,8 +6,6 @@ former types in its ``attrs``, so that they can be restored.
 The table also records whether its time zone was guessed from UTC offsets.
 """
 
-from __future__ import annotations
-
 import datetime
 import json
 import re

@@ -1,7 +1,5 @@
 """Converts, replaces, joins and compares cells as polars does, each row by itself."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

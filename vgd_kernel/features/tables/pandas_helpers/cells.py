@@ -1,7 +1,5 @@
 """Applies a Python function to the cells of columns, where pandas has no equal method."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pandas as pd

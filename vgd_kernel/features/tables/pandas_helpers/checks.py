@@ -1,7 +1,5 @@
 """The validation functions of "check table"."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

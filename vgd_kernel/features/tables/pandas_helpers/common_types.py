@@ -3,8 +3,6 @@
 It follows from the columns' types. Rows matter only where that type would change a value.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 from graphlib import TopologicalSorter

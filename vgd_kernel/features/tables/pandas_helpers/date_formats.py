@@ -3,8 +3,6 @@
 Python's ``strftime`` lacks some of them, and depends on the operating system and the locale.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The calendar arithmetic of the ``dt`` namespace, with the results of polars."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

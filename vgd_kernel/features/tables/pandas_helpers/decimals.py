@@ -4,8 +4,6 @@ As in SQL, a result's precision and scale follow from those of the operands. A f
 None leaves the work to Python's Decimals, which have no limit of 38 digits.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Builds, parses and pivots tables, preserving integers and booleans beside missing values."""
 
-from __future__ import annotations
-
 import io
 from typing import Any
 

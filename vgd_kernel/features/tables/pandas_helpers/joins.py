@@ -3,8 +3,6 @@
 Keys are compared as copies in a common type.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -1,7 +1,5 @@
 """The functions of the ``list`` namespace, for columns of Arrow's lists or of Python's."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Removes float rounding noise from arithmetic. It avoids pandas, since polars queries call it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

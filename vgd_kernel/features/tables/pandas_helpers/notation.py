@@ -3,8 +3,6 @@
 The table reader, the table nodes and exported scripts all use these functions.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

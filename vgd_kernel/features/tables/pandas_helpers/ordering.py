@@ -1,7 +1,5 @@
 """Sorts and compares strings: numeric ones by value, and others in dictionary order."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Replaces several values of a column at once, or numbers with the labels of their bins."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

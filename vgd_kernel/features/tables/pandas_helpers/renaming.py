@@ -1,7 +1,5 @@
 """Renames all columns of a table by rules. It needs no pandas, so forms can use it too."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Iterable, Mapping, Sequence

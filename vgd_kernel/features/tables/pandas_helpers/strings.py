@@ -3,8 +3,6 @@
 Text has the dtype ``str`` in pandas 3, and ``object`` in pandas 2.
 """
 
-from __future__ import annotations
-
 import datetime
 import json
 import math

@@ -1,7 +1,5 @@
 """Aggregations of groups and of whole columns."""
 
-from __future__ import annotations
-
 import decimal
 from typing import Any
 

@@ -4,8 +4,6 @@ Each argument is a constant or a column. pandas' own methods are used where they
 only constants, and treat letters such as ß differently in Arrow and in Python.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from typing import Any

@@ -3,8 +3,6 @@ r"""The functions of the ``str`` namespace that take a regular expression in pol
 Python's ``re`` runs them. For Arrow, which pandas would choose, ``\w`` has no letter such as ö.
 """
 
-from __future__ import annotations
-
 import functools
 import itertools
 import re

@@ -3,8 +3,6 @@
 It also rounds times down to periods, and adds rows for the periods that a time series lacks.
 """
 
-from __future__ import annotations
-
 import datetime
 import re
 import zoneinfo

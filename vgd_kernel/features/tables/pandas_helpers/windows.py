@@ -4,8 +4,6 @@
 ``groups``. These can rely on the rows of each group being together.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

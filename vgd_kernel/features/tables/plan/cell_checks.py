@@ -6,8 +6,6 @@ that have been parsed yield a pattern for the usual cells of each column, which 
 later blocks that match are not parsed.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 

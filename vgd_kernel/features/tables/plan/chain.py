@@ -3,8 +3,6 @@
 The node that executes the query reports the status, warnings and errors of every node in the chain.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import threading

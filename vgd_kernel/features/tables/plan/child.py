@@ -4,8 +4,6 @@ Each line of its input is a JSON list of files with serialized queries. It runs 
 and answers with a line: null, or the text of the error. It exits when its input is closed.
 """
 
-from __future__ import annotations
-
 import contextlib
 import gc
 import json

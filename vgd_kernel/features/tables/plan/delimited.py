@@ -9,8 +9,6 @@ Small files after the first are `similar_files`, which the reader converts in ba
 only have to match.
 """
 
-from __future__ import annotations
-
 import re
 import zlib
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -3,8 +3,6 @@
 The query process calls it, so it imports only polars.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from pathlib import Path
 from typing import Any

@@ -3,8 +3,6 @@
 Both give the same results, so a wrong guess costs only time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from itertools import takewhile
 from pathlib import Path

@@ -4,8 +4,6 @@ The query computes the aggregates, and pandas the formulas once the groups are l
 streams whatever functions those formulas use.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

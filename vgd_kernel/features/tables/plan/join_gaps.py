@@ -4,8 +4,6 @@ A query only says whether a join has unmatched rows, and the steps' code whether
 because of them. If both hold, pandas repeats the steps from the join on, provided that they fit.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Sequence
 from dataclasses import replace

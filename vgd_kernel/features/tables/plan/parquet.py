@@ -4,8 +4,6 @@ A column's pandas dtype depends on whether it has any nulls. The footers record 
 gets excerpts that have nulls in the same columns, and decides the dtypes itself.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from datetime import datetime

@@ -5,8 +5,6 @@ Neither may kill a kernel. A subprocess can also be stopped immediately, and fre
 Results come back in temporary Arrow files, so their size is known before they are loaded.
 """
 
-from __future__ import annotations
-
 import atexit
 import contextlib
 import json

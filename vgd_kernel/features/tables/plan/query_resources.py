@@ -1,7 +1,5 @@
 """Resources of one query: cancellation, progress, memory limits and scratch folders."""
 
-from __future__ import annotations
-
 import contextlib
 import math
 import os

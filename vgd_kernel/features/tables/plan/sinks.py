@@ -1,7 +1,5 @@
 """Streams a query's result to CSV, JSON Lines or Parquet, giving the same file as pandas."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Plans the lazy scan of large Parquet or CSV files, as a deferred table."""
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Sequence
 from copy import copy

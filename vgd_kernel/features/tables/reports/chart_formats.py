@@ -3,8 +3,6 @@
 Plotly takes the formats of d3, which are spelled like Python's.
 """
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterator
 from typing import Any, NamedTuple

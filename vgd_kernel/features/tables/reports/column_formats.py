@@ -1,7 +1,5 @@
 """`ColumnFormat`: the number format that was chosen for a column of a report or a workbook."""
 
-from __future__ import annotations
-
 from typing import Annotated, Literal, Self
 
 from pydantic import AfterValidator, Field, model_validator

@@ -1,7 +1,5 @@
 """Renders a report as one self-contained HTML file."""
 
-from __future__ import annotations
-
 import datetime
 import json
 import re

@@ -1,7 +1,5 @@
 """Formats the numbers of a report by their column's format, or else by its role."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Mapping, Sequence

@@ -3,8 +3,6 @@
 Source of the switches: Chromium, ``headless/README.md`` and ``components/headless``.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 import tempfile

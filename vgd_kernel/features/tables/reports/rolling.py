@@ -1,7 +1,5 @@
 """Joins the charts of single readings into one rolling chart, for a live report."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from vgd_kernel.features.tables.charts.figure import MAX_COLORS, Json, as_text

@@ -1,7 +1,5 @@
 """Parses the pandas expressions that steps generate, and finds their columns and calls."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Sequence
 from functools import lru_cache

@@ -3,8 +3,6 @@
 In a message they would be compared where branches meet, and in a table they would reach its files.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

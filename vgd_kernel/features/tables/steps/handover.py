@@ -6,8 +6,6 @@ Only table nodes get Arrow columns. Every other node gets Decimals, dates, array
 Likewise, only table nodes get arrays that the result cache shares (`toolkit.values.sealed_memory`).
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Sequence
 from typing import Any

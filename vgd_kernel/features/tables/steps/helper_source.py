@@ -1,7 +1,5 @@
 """Extracts the source of the helper functions that an exported pandas script needs."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 from collections.abc import Sequence

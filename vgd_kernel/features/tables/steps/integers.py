@@ -5,8 +5,6 @@ floats, as a spreadsheet does, and a warning says so. A bound on the values spar
 exact check, which calculates both ways.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any

@@ -10,8 +10,6 @@ interpreter supports only calls, operators and the attributes listed here, none 
 file or module.
 """
 
-from __future__ import annotations
-
 import ast
 import operator
 from collections.abc import Callable, Iterator, Mapping

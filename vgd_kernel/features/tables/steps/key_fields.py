@@ -3,8 +3,6 @@
 A step stores the keys that are columns as names, and the others as rows in ``keyFormulas``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -8,8 +8,6 @@ With three or more inputs, "a match by ID" has two meanings, and flows rely on b
 share the ID (`Matcher.match_all`), or any two do (`Matcher.match_pairwise`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from vgd_kernel._dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The sort keys in the forms of *sort rows* and *window*."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """Triggers a reader node once at startup, if no wire leads to it."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 
 from vgd_kernel.model import Context, Message

@@ -1,7 +1,5 @@
 """Generates the aggregation code of "group rows" and "pivot table"."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Literal

@@ -1,7 +1,5 @@
 """The aggregations in the forms of *group rows* and *resample*."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import Literal
 

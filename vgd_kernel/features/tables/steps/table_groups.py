@@ -1,7 +1,5 @@
 """Collects one table from each input of a node, for *append tables* and *pipe*."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 
 from vgd_kernel.features.tables.http_errors import warn_of_http_error

@@ -4,8 +4,6 @@ The order is the same on every machine, so it follows no locale: Ä sorts with A
 French, not after Z, as in Swedish. On request, labels such as month names follow their dates.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from vgd_kernel.features.tables.formulas.calculated_columns import Formula

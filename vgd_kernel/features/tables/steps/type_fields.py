@@ -1,7 +1,5 @@
 """The column types in the forms of *read table* and *read api*."""
 
-from __future__ import annotations
-
 from typing import Annotated, Any
 
 from pydantic import BeforeValidator, Field

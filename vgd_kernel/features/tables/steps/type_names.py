@@ -1,7 +1,5 @@
 """The names that pandas, polars, SQL and Python have for the column types."""
 
-from __future__ import annotations
-
 from typing import Any, get_args
 
 from vgd_kernel.features.tables.formats.options import ColumnType, digits_of

@@ -7,8 +7,6 @@ A table whose sources start with each run is not stored, because the next run co
 would otherwise match the old one with its own tables.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import Collection, Iterator, Sequence

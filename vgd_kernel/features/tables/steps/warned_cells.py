@@ -3,8 +3,6 @@
 Nothing is collected in a run. `inspection.warned_rows` repeats a step to find them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar

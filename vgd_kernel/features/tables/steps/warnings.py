@@ -1,7 +1,5 @@
 """Logs and summarizes table nodes' warnings, and reports tables still waiting when a run ends."""
 
-from __future__ import annotations
-
 import contextlib
 import re
 import time

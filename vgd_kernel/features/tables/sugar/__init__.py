@@ -1,7 +1,5 @@
 """Converts ``col`` expressions to and from the fields of table nodes, for the Python API."""
 
-from __future__ import annotations
-
 import datetime
 import operator
 from collections.abc import Mapping

@@ -5,8 +5,6 @@ formula ``replace(n, 0, 1)`` replaces digits, unlike ``col("n").replace(0, 1)``.
 keep both meanings, and generated code spells them out.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The Python methods of *clean table* and *check table*: converts ``rule`` to and from rows."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any

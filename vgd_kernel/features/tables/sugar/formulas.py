@@ -1,7 +1,5 @@
 """Converts the arguments of ``add_column`` and ``filter_rows`` to and from stored formulas."""
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

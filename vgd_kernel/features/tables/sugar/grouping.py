@@ -1,7 +1,5 @@
 """The Python methods of *group rows* and *resample*."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The parameters of ``join_tables`` in the Python API."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Converts the keys of groups and sorts, as names or ``col`` expressions, to and from fields."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The parameters of ``pipe`` in the Python API."""
 
-from __future__ import annotations
-
 import json
 import math
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """The Python methods of *pivot table*."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from vgd_kernel.features.tables.columns import Column, column_name, formula_of, refuse_unfinished

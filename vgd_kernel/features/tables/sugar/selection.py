@@ -1,7 +1,5 @@
 """The Python method of *select columns*, with its rules for the names of all columns."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

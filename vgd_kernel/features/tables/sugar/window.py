@@ -1,7 +1,5 @@
 """The Python method of *window*."""
 
-from __future__ import annotations
-
 from typing import Any, get_args
 
 from vgd_kernel.features.tables.columns import Column, SortKey, formula_of

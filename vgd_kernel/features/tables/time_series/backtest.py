@@ -1,7 +1,5 @@
 """Backtesting: chooses the *forecast* method by each method's earlier errors. No I/O."""
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ plain data, which moves with a deployment where a library's model would have to 
 benchmark part ``streams`` compares them with both libraries.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 from statistics import median

@@ -4,8 +4,6 @@ Their types exist only for display (``labextension/src/features/tables/model/wat
 cannot run. The entries hold nothing but the summary, so they may be saved wherever that may.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

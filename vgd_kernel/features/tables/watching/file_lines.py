@@ -5,8 +5,6 @@ longer than its table. So the lines are certain if the file has not changed sinc
 has exactly one line for each row after those before the first row.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from pathlib import Path
 

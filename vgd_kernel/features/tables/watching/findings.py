@@ -4,8 +4,6 @@ Counting them can cost as much as the step, so they are computed on request, and
 they need is dropped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal

@@ -1,7 +1,5 @@
 """Serves the data panel from a recording: the table of each step, and its rows."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from typing import Any

@@ -1,7 +1,5 @@
 """`StepLineage`: the dropped, unmatched and source rows of a watched step."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from pathlib import PurePath

@@ -3,8 +3,6 @@
 It also finds undeclared variables and calls of ``node.done()``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

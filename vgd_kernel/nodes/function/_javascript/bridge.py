@@ -9,8 +9,6 @@ the changes to a partially sent message, ``p`` the changes to its request, ``x``
 another engine.
 """
 
-from __future__ import annotations
-
 import datetime
 import itertools
 import json

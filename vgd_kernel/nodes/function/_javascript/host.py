@@ -3,8 +3,6 @@
 The calls are synchronous; those implemented here include text decoding and JSONata syntax checks.
 """
 
-from __future__ import annotations
-
 import codecs
 import re
 from collections.abc import Callable, Mapping

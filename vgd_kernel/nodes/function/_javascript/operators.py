@@ -7,8 +7,6 @@ Integers are exact below 2^53, and integral results are ints, as they are from t
 zero is left to V8.
 """
 
-from __future__ import annotations
-
 import math
 import re
 import time

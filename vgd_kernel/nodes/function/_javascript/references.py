@@ -1,7 +1,5 @@
 """Detects in-place changes to the parts of context values that Python code has received."""
 
-from __future__ import annotations
-
 import sys
 from collections import Counter
 from itertools import chain

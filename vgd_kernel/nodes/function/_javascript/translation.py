@@ -10,8 +10,6 @@ and V8 runs it from the start. Each mutation is therefore preceded by a line tha
 step, unless nothing after it can give up.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Callable, Collection

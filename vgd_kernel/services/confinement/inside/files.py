@@ -8,8 +8,6 @@ Libraries that open files in native code bypass this module, so they need an ope
 
 # ruff: noqa: PTH109, PTH112, PTH113, PTH116, PTH117, PTH118, PTH123 - pathlib is built on these
 
-from __future__ import annotations
-
 import builtins
 import errno
 import io

@@ -4,8 +4,6 @@ This is not a security boundary; the kernel is. It turns a bare ``EPERM`` or a k
 error that names the rule, and asks the platform to open connections to allowed hosts.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import socket

@@ -4,8 +4,6 @@ Each completion is sent before the next job starts. If a worker is killed, the o
 therefore the one that exceeded a limit, and later jobs have had no effects.
 """
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import errno

@@ -1,7 +1,5 @@
 """The sandbox worker's end of its sockets to the flow's process: jobs in, results and calls out."""
 
-from __future__ import annotations
-
 import os
 import socket
 import threading

@@ -1,7 +1,5 @@
 """Drops a forked worker's privileges before it loads any flow code."""
 
-from __future__ import annotations
-
 import os
 import struct
 import tempfile

@@ -1,7 +1,5 @@
 """Runs a node's code in its worker, with a context that proxies calls to the platform."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import io

@@ -8,8 +8,6 @@ writes to every object that it touches. All common setup therefore happens here 
 as possible happens between forks.
 """
 
-from __future__ import annotations
-
 import gc
 import importlib
 import marshal

@@ -4,8 +4,6 @@ Failures are returned as ``{"code", "message"}``, worded as in Node.js 24. Each 
 data so far, which keeps this module stateless; scripts pass little data.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from importlib import import_module

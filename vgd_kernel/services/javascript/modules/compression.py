@@ -1,7 +1,5 @@
 """One-shot and streaming compression for the ``zlib`` module of JavaScript functions."""
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Mapping
 from typing import Any, Protocol

@@ -3,8 +3,6 @@
 They use this process's permissions, as in Node-RED; the ``code_files`` setting disables them.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import stat

@@ -1,7 +1,5 @@
 """Hashes, derived keys and random bytes for the module ``crypto``."""
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 import secrets

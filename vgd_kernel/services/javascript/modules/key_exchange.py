@@ -1,7 +1,5 @@
 """Diffie-Hellman and ECDH key exchange for the ``crypto`` module of JavaScript functions."""
 
-from __future__ import annotations
-
 import secrets
 from typing import Any
 

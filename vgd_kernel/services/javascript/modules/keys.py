@@ -1,7 +1,5 @@
 """Keys (PEM, JWK), signatures and RSA encryption for the JavaScript ``crypto`` module."""
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Loads the scripts of each Node.js module, and dispatches their calls to Python."""
 
-from __future__ import annotations
-
 import base64
 import json
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """Machine and system information for the ``os`` module of JavaScript functions."""
 
-from __future__ import annotations
-
 import errno
 import getpass
 import os

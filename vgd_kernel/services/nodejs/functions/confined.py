@@ -5,8 +5,6 @@ output and the scratch folder, and enforces each with ``SIGKILL``, because some 
 built-in functions cannot be interrupted.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Creates Node.js sidecars for function nodes, with the permissions that the settings allow."""
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterable, Iterator, Mapping

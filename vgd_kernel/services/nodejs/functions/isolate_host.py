@@ -1,7 +1,5 @@
 """Runs a V8 isolate in its own process, speaking the same protocol as ``host.js``."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

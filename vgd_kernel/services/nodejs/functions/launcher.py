@@ -6,8 +6,6 @@
 Node.js may be executed and may open TCP connections itself, to the ports that the policy names.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

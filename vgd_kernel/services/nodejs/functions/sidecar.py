@@ -8,8 +8,6 @@ Callbacks run between calls. One that makes a request also blocks the loop until
 that a context value cannot change between its ``get`` and its ``set``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Callable, Sequence

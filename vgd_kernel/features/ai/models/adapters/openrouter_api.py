@@ -1,7 +1,5 @@
 """The model adapter for OpenRouter."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator, AsyncIterator, Sequence
 from contextlib import aclosing
 from types import SimpleNamespace

@@ -3,8 +3,6 @@
 They also drop the comment when they save the file, so the notes never describe an edited workbook.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import zipfile

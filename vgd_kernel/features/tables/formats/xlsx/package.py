@@ -1,7 +1,5 @@
 """The parts of an xlsx file, the links between them, and its list of styles."""
 
-from __future__ import annotations
-
 import io
 import posixpath
 import re

@@ -1,7 +1,5 @@
 """Lets the ranges over a template's sample rows span the rows that were written in their place."""
 
-from __future__ import annotations
-
 import html
 import re
 from collections.abc import Iterator, Mapping

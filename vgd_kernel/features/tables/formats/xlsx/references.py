@@ -3,8 +3,6 @@
 The grammar is that of ECMA-376, part 1, 18.17, in which files store formulas in every language.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field

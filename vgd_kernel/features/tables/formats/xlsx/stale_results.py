@@ -4,8 +4,6 @@ Excel recalculates a workbook that asks for it, but LibreOffice, previews and li
 stored results. LibreOffice calculates those that are missing.
 """
 
-from __future__ import annotations
-
 import html
 import re
 from collections import defaultdict

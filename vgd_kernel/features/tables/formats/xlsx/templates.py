@@ -4,8 +4,6 @@ The table goes below the row that has the most of its column names, or else to A
 wide as the adjoining headings. All cells above or beside that area stay as they are.
 """
 
-from __future__ import annotations
-
 import html
 import re
 from collections.abc import Collection, Sequence

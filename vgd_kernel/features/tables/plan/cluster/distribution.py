@@ -1,7 +1,5 @@
 """Computes as much of a query as possible on the cluster, and leaves the rest to this machine."""
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Sequence
 from contextlib import closing

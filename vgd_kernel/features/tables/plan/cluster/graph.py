@@ -1,7 +1,5 @@
 """A Dask task graph over partitions, and its computation with progress and cancellation."""
 
-from __future__ import annotations
-
 import asyncio
 import operator
 import uuid

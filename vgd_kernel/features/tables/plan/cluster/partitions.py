@@ -4,8 +4,6 @@ Partitions are always in the table's row order. An operation that needs equal ke
 rows by their hash, and its result goes back to where the rows came from.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from itertools import accumulate

@@ -1,7 +1,5 @@
 """Translates one aggregation to polars, for groups and for windows."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 import pandas as pd

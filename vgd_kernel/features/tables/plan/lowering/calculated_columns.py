@@ -1,7 +1,5 @@
 """Translates the formulas that steps take in place of columns to polars."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Exact decimal arithmetic in polars. An overflow fails the query, and pandas takes over."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

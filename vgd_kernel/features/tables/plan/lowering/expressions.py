@@ -4,8 +4,6 @@ Steps define themselves by that code, so their rules for types, names and empty 
 repeated here. Every part is also run on a probe, which gives its dtype. Unknown code is refused.
 """
 
-from __future__ import annotations
-
 import ast
 import copy
 import inspect

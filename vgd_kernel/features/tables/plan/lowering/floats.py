@@ -1,7 +1,5 @@
 """Float arithmetic in polars that matches the results of the pandas steps digit for digit."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import polars as pl

@@ -1,7 +1,5 @@
 """Translates the *group rows* step to a polars query."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Any
 

@@ -3,8 +3,6 @@
 They use counts instead of whole tables.
 """
 
-from __future__ import annotations
-
 import numpy as np
 import pandas as pd
 import polars as pl

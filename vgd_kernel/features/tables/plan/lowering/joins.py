@@ -4,8 +4,6 @@ The result must equal that of pandas in its rows, their order, its types and its
 that depends on the data, a `Check` measures it during the query, and its judge raises `NotLowered`.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@ Each entry takes a `Term` for the receiver and for each argument. A call that do
 signature, or for which it returns None, is not translated.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Translates sorting to polars, with text in the same dictionary order as in the pandas steps."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 import pandas as pd

@@ -4,8 +4,6 @@ This also reveals the step's errors. pandas is the *reference* whose results a p
 match.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """Executes a polars query and its data checks, and derives the warnings and dtypes pandas gives."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import field
 from functools import partial

@@ -1,7 +1,5 @@
 """Translates the pandas code of steps that filter, select, clean or add columns to polars."""
 
-from __future__ import annotations
-
 import ast
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Translates the split of a text column into several columns to a polars query."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pandas as pd

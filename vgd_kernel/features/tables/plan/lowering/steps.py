@@ -1,7 +1,5 @@
 """Builds a polars query: starts it from a source, and translates and adds one step at a time."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial

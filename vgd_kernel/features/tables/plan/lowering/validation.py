@@ -1,7 +1,5 @@
 """Translates *check table* to polars; falls back to pandas if a check fails."""
 
-from __future__ import annotations
-
 import polars as pl
 
 from vgd_kernel.features.tables.nodes.check_table import Check as Rule

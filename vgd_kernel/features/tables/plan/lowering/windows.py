@@ -1,7 +1,5 @@
 """Translates the *window* step (ranks, top rows, window functions) to a polars query."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Decides who may open a page. No I/O."""
 
-from __future__ import annotations
-
 import hmac
 from collections.abc import Mapping
 from typing import Any

@@ -6,8 +6,6 @@ the connection, or ``{"hello": …}``, after which the page's own frames follow.
 not open, a POST to its URL is answered with ``{"cause": …}``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import gzip

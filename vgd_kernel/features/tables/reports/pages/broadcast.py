@@ -4,8 +4,6 @@ A change is encoded once for all viewers. Nothing is queued: a viewer that has m
 the whole view instead, so a slow connection costs no memory.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Iterator

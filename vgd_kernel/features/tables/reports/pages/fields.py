@@ -1,7 +1,5 @@
 """The fields of a form, and the parsing of what visitors enter and upload."""
 
-from __future__ import annotations
-
 import datetime
 import math
 import re

@@ -10,8 +10,6 @@ After ``{"form": …}``, the browser may send:
 - ``{"download": NAME}``, which is answered with chunks and ``{"downloaded": NAME}``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import time

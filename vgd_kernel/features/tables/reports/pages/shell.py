@@ -1,7 +1,5 @@
 """The files that a browser loads for any page: one HTML document, and Plotly."""
 
-from __future__ import annotations
-
 import base64
 import gzip
 import hashlib

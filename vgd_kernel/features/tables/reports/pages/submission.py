@@ -1,7 +1,5 @@
 """`Submission`: what one visitor has sent with a form, its progress, and its results."""
 
-from __future__ import annotations
-
 import secrets
 from pathlib import Path
 from tempfile import TemporaryDirectory

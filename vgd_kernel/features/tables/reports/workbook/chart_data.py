@@ -1,7 +1,5 @@
 """Reads the series of a Plotly figure as a table. Source: Plotly's figure reference."""
 
-from __future__ import annotations
-
 import base64
 import datetime
 import re

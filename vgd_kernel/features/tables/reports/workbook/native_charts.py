@@ -1,7 +1,5 @@
 """Draws Excel charts over the cells of a sheet."""
 
-from __future__ import annotations
-
 import datetime
 import itertools
 import re

@@ -4,8 +4,6 @@ Python's audit event ``open`` reveals them also in loops and functions. The argu
 or writer add those that Python does not open itself, such as URLs and Parquet folders.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

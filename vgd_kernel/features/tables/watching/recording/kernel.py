@@ -1,7 +1,5 @@
 """Watches the cells of an IPython shell, through its events and syntax tree transformers."""
 
-from __future__ import annotations
-
 import ast
 import copy
 import sys

@@ -1,7 +1,5 @@
 """Describes what an expression has asked for, from its site and the values of its operands."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import Any

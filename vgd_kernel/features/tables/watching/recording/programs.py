@@ -4,8 +4,6 @@ An exception of the code, including `SystemExit`, is neither raised nor printed.
 recording's ``error``. ``prepare`` is called with the recording before the code runs.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import io

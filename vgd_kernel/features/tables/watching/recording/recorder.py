@@ -1,7 +1,5 @@
 """Turns the values of a cell's expressions into steps."""
 
-from __future__ import annotations
-
 import ast
 import logging
 import warnings

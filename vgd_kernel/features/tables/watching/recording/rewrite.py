@@ -8,8 +8,6 @@
 Original nodes keep their positions, so warnings and tracebacks point where they did.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Callable, Iterator, Sequence

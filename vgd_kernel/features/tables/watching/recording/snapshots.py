@@ -4,8 +4,6 @@ On pandas 3, a copy is shallow, and pandas copies a column when the user writes 
 separate the table from an array that shares its memory, so such a table is copied deeply.
 """
 
-from __future__ import annotations
-
 import sys
 import weakref
 from collections import Counter

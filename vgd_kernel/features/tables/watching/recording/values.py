@@ -1,7 +1,5 @@
 """The recorded form of values, as `steps` describes it, and the identity of the user's objects."""
 
-from __future__ import annotations
-
 import copy
 import datetime
 import decimal

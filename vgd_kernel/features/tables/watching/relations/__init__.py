@@ -9,8 +9,6 @@ check fails, it is ``unknown``, and a trace stops there.
 - `request`: an operation's arguments. `keys`: those of a grouping. `matching`: finds rows.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from vgd_kernel.features.tables.watching.relations.relation import (

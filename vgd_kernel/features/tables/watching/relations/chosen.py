@@ -4,8 +4,6 @@ Unique labels in the index tell the rows. Otherwise the operation is applied to 
 unless it samples or calls the user's code; then their cells must tell them apart.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Operations whose rows each stand for a group of rows: aggregations, counts and pivots."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """The keys by which a grouping, a count or a pivot puts rows together, as pandas finds them."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

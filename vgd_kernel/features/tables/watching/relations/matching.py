@@ -1,7 +1,5 @@
 """Finds the rows of one table in another, and checks a relation against the recorded result."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

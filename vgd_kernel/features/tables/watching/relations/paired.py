@@ -1,7 +1,5 @@
 """Operations that combine several tables: merges, tables side by side, and one below the other."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any

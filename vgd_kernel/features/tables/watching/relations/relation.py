@@ -1,7 +1,5 @@
 """`Relation`: how the rows of a watched step relate to those of its inputs."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Literal

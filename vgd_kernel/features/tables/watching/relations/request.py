@@ -1,7 +1,5 @@
 """`Request`: a recorded operation, with its arguments under the names that pandas gives them."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Mapping
 from functools import cached_property

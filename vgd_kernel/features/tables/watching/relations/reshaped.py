@@ -1,7 +1,5 @@
 """Operations that make several rows of one."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Chooses the rule for an operation by its kind and its name in pandas."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """Operations that leave every row at its position."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 import numpy as np

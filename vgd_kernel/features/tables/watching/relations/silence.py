@@ -1,7 +1,5 @@
 """Keeps the warnings of repeated pandas calls out of the user's cells."""
 
-from __future__ import annotations
-
 import threading
 import warnings
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """`StepCache`: what has been computed for steps, for as long as they exist."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from weakref import WeakKeyDictionary
 

@@ -4,8 +4,6 @@ Their rows are known in one case. pandas makes a new index whenever it moves row
 still has the very index of an input has that input's rows.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from vgd_kernel.features.tables.watching.relations.matching import row_ids, shared_columns
