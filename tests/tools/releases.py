@@ -17,7 +17,7 @@ SNAPSHOTS = {"0.3.0.dev0": "9f3c9dd7"}
 """Commits between releases whose stored files have to stay readable."""
 
 BASELINES = {"0.3.0.dev1": "abb2e909", "0.3.0.dev2": "23c8213c", "0.3.0.dev3": "47170916f"}
-"""Later snapshots, on which the results in ``tests/recorded`` were recorded too."""
+"""Later snapshots, whose stored files have to stay readable too."""
 
 LATEST = "0.3.0.dev4"
 """The last release, whose manual's programs have to run on today's code."""
