@@ -8,6 +8,7 @@ import argparse
 import getpass
 import gzip
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -51,13 +52,14 @@ def write(number: int, base: Path, steps: list[str]) -> None:
 
 
 def pack(number: int, base: Path) -> None:
-    private = [str(ROOT), sys.prefix, f"{Path.home()}/"]
-    private += [f'"{name}"' for name in (socket.gethostname(), getpass.getuser())]
+    private = [re.escape(path) for path in (str(ROOT), sys.prefix, f"{Path.home()}/")]
+    # as a value in JSON: "root" is also a key
+    private += [f'"{re.escape(name)}"(?!:)' for name in (socket.gethostname(), getpass.getuser())]
     files = [file for part in ("state", "work", "apart") for file in (base / part).rglob("*")]
     files = sorted(file for file in files if file.is_file() and file.suffix != ".pyc")
     for file in files:
         data = gzip.decompress(file.read_bytes()) if file.suffix == ".gz" else file.read_bytes()
-        if leaks := [text for text in private if text.encode() in data]:
+        if leaks := [text for text in private if re.search(text.encode(), data)]:
             sys.exit(f"{file} names this machine: {leaks}")
     with tarfile.open(HERE / f"fixtures/format-{number}.tar.xz", "w:xz") as archive:
         for file in files:

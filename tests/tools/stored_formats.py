@@ -11,6 +11,7 @@ VERSIONS = {
     4: "0.3.0.dev1",
     5: "0.3.0.dev2",
     6: "0.3.0.dev3",
+    7: "0.3.0.dev4",
 }
 """What `releases.unpack` calls the commit of each format."""
 
