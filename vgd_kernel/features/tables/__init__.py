@@ -15,6 +15,7 @@ ARCHITECTURE.md has a map of the packages. These modules are beside them:
 - `rules`: ``rule``, the rules of *clean table* and *check table*. `sugar.cleaning` stores them.
 - `preview`: the protocol of previews in forms. `flow_checks`: problems that are found before a run.
   `data_checks`: those that only an explicit check finds, because it reads the files.
+- `refusal`: the error of a node whose result would be wrong, with its rows and remedies.
 - `preloading`: the libraries that a kernel or a job's process imports while it waits.
 - `settings`: when `plan` applies, and its limits.
 - `publishing`: the service through which nodes write reports and files. `model`: its protocol.

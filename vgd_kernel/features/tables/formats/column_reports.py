@@ -19,6 +19,7 @@ from vgd_kernel.features.tables.formats.column_readers import (
     has_several_types,
 )
 from vgd_kernel.features.tables.formats.dates import GUESSED_ZONE
+from vgd_kernel.features.tables.formats.misfits import report_misfit
 from vgd_kernel.features.tables.formats.numbers import SIGNED, matches
 from vgd_kernel.features.tables.formats.options import (
     KEEP_TYPES,
@@ -218,7 +219,7 @@ def _report_first(
 ) -> None:
     (at, text), kind = typed.misfits[0], typed.expected or typed.rule.kind
     seen = f"Row {cells.rows[at]}, column {quoted(name)}: {quoted(text)} is not {_expected(kind)}"
-    reading.misfit(options, seen, outcome, partial(_misfit_rows, name, typed, cells))
+    report_misfit(reading, options, seen, outcome, partial(_misfit_rows, name, typed, cells))
 
 
 def _misfit_rows(name: str, typed: TypedColumn, cells: Cells) -> BadRows:

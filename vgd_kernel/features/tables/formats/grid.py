@@ -13,6 +13,7 @@ from vgd_kernel.features.tables.formats.layout import (
     filled,
     find_footer,
 )
+from vgd_kernel.features.tables.formats.misfits import report_misfit
 from vgd_kernel.features.tables.formats.options import (
     KEEP_TYPES,
     Options,
@@ -123,7 +124,7 @@ def _check_widths(
     ):
         if len(wrong) == 1 or (wrong and options.is_strict):
             seen = f"Row {wrong[0]} has {len(by_line[wrong[0]])} cells instead of {width}"
-            reading.misfit(options, seen, outcome, partial(bad_rows, wrong))
+            report_misfit(reading, options, seen, outcome, partial(bad_rows, wrong))
         elif wrong:
             places = row_numbers(wrong[:_NAMED_ROWS], len(wrong)).capitalize()
             reading.warnings.append(f"{places} have {amount} than {width} cells; {outcomes}.")

@@ -261,25 +261,6 @@ class Reading:
         """Whether the format tells text from other values, as all but CSV do."""
         return self.guesses.get("format") != "csv"
 
-    def misfit(
-        self, options: Options, seen: str, outcome: str, rows: Callable[[], BadRows]
-    ) -> None:
-        """Warn of an invalid cell or row, and say how it was handled.
-
-        ``rows`` returns the rows for the error of a strict reading.
-
-        Raises:
-            TableError: The reading is strict.
-        """
-        if options.is_strict:
-            error = TableError(
-                f'{seen}. Fix the file, or set "On invalid cell or row" to "Warn and continue".',
-                field="onMisfit",
-            )
-            error.bad_rows = rows()
-            raise error
-        self.warnings.append(f"{seen}; {outcome}.")
-
 
 def digits_of(column_type: str) -> tuple[int, int] | None:
     """Return the precision and scale of a type such as ``decimal(12,2)``; None for other types."""

@@ -11,6 +11,7 @@ from vgd_kernel.features.tables.formats.options import (
     TableError,
 )
 from vgd_kernel.features.tables.formats.sources import Source
+from vgd_kernel.features.tables.refusal import RefusalError
 
 NOTATIONS = {
     ".": "a decimal point", ",": "a decimal comma",
@@ -25,6 +26,9 @@ def naming(source: Source) -> Iterator[None]:
     """Put the file's name before the message of a `TableError`."""
     try:
         yield
+    except RefusalError as error:
+        error.args = (f"{source.label}: {error}",)
+        raise
     except TableError as error:
         raise TableError(f"{source.label}: {error}", field=error.field) from None
 

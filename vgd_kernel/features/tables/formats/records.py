@@ -29,6 +29,7 @@ from vgd_kernel.features.tables.formats.encodings import (
 )
 from vgd_kernel.features.tables.formats.grid import cells_of
 from vgd_kernel.features.tables.formats.layout import find_header
+from vgd_kernel.features.tables.formats.misfits import report_misfit
 from vgd_kernel.features.tables.formats.numbers import rounded_cell
 from vgd_kernel.features.tables.formats.options import (
     KEEP_TYPES,
@@ -179,7 +180,9 @@ def _lines(text: str, decode: Any, options: Options, reading: Reading) -> Iterat
         more = f"(and {len(broken) - 1:,} more lines are not either)" if broken[1:] else ""
         reading.irregularity = "some of its lines are invalid"
         rows = partial(file_rows, first, ["line"], count=len(broken))
-        reading.misfit(options, f"Line {broken[0]} is not a JSON object{more}", "skipped", rows)
+        report_misfit(
+            reading, options, f"Line {broken[0]} is not a JSON object{more}", "skipped", rows
+        )
 
 
 def _cells(value: Any, options: Options, reading: Reading) -> Cells:

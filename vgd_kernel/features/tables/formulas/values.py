@@ -16,6 +16,7 @@ from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.features.tables.formulas.parser import Span, wrong
 from vgd_kernel.features.tables.pandas_helpers import functions
 from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.features.tables.refusal import RefusalError
 from vgd_kernel.features.tables.steps import columns
 from vgd_kernel.features.tables.steps.code_tree import calls_in, columns_in
 from vgd_kernel.features.tables.steps.interpreter import evaluate
@@ -177,6 +178,9 @@ class Scope:
 
     def placed(self, error: FieldError, span: Span | None) -> FieldError:
         """Add the position in the expression to an error about a column."""
+        if isinstance(error, RefusalError):  # its rows matter, and not where it is used
+            error.span = span
+            return error
         placed = self.wrong(f"{error.seen}, used" if span else error.seen, error.remedy, span)
         copy = type(error)(str(placed), field=placed.field, span=placed.span)
         if isinstance(copy, MissingColumnError) and isinstance(error, MissingColumnError):

@@ -21,6 +21,7 @@ _MODULES = (
     "noise",
     "notation",
     "ordering",
+    "refusals",
     "strings",
     "summaries",
     "times",
