@@ -8,10 +8,6 @@ import importlib
 import sys
 from typing import Any
 
-from vgd_kernel._moved_modules import MovedModules
-
-MovedModules().install()
-
 _CORE_NAMES = {
     "Flow": "vgd_kernel.notebook.flow",
     "LiveRun": "vgd_kernel.notebook.live_run",

@@ -10,7 +10,6 @@ from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, NamedTuple, Self, TypeVar
 
-from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.execution.sandbox_guard import PolicyGuard
 from vgd_kernel.engine.folder import RunFolder
@@ -429,6 +428,3 @@ async def _run_hooks(features: list[Hooks], name: str, *arguments: object) -> No
         hook = getattr(hooks, name)
         if hook is not None and (pending := hook(*arguments)) is not None:
             await pending
-
-
-keep_moved_names(__name__)

@@ -10,7 +10,6 @@ from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.engine.execution.sandbox_guard import SandboxSite
 from vgd_kernel.engine.folder import outside
 from vgd_kernel.feature import PRODUCT, feature_of, features, parts_of
@@ -167,6 +166,3 @@ def _sandboxes(settings: Settings) -> Sandboxes:
     )
     service.current_variables = whole_environment
     return service
-
-
-keep_moved_names(__name__)

@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING, Any, TypeVar, get_args
 
 from pydantic import BaseModel, ConfigDict, Field, SecretStr, ValidationError, create_model
 
-from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.feature import parts, unique
 from vgd_kernel.model.errors import PlatformError, wanted
 from vgd_kernel.services.cluster.config import ClusterSettings
@@ -401,6 +400,3 @@ def change_environment(changes: Mapping[str, str | None]) -> None:
             os.environ[name] = os.fsdecode(value.encode(errors="replace"))  # in any locale
     if "TZ" in changes:
         reload_time_zone()
-
-
-keep_moved_names(__name__)

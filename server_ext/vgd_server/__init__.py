@@ -2,7 +2,6 @@
 
 from typing import Any
 
-import vgd_kernel._moved_modules  # noqa: F401 - finds old paths, such as vgd_server.hub
 from vgd_kernel.toolkit.python.garbage import without_collector
 
 

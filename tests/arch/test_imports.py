@@ -95,7 +95,7 @@ ours = (name.split(".") for name in sys.modules if name.startswith(("vgd_", "pyd
 print(*sorted(".".join(words[1:]) for words in ours if words[1:2] != ["features"]))
 """
     text, _, modules = python(code).rpartition("\n")
-    assert modules == " _moved_modules cli cli.index cli.overview cli.start feature"
+    assert modules == " cli cli.index cli.overview cli.start feature"
     assert text == python("from vgd_kernel.cli.main import main; main(['--help'])")
 
 

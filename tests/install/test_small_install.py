@@ -233,7 +233,7 @@ def test_a_folder_with_other_files_is_refused(wheel, tmp_path):
 
 
 def test_an_old_python_is_told_which_version_is_required(tmp_path):
-    for name in ("__init__", "_moved_modules", "small_install/__init__", "small_install/__main__"):
+    for name in ("__init__", "small_install/__init__", "small_install/__main__"):
         # With -m, these run before the check.
         ast.parse((ROOT / f"vgd_kernel/{name}.py").read_text("utf-8"), feature_version=(3, 9))
     code = "import runpy, sys; sys.version_info = (3, 13); "

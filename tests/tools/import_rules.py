@@ -45,6 +45,9 @@ FOR_FEATURES = tuple(
 )
 """What the server extension offers to features."""
 
+SHORT_PATHS = ("vgd_kernel.operator", "vgd_kernel.services.cluster.preload", "vgd_server.hub")
+"""Public paths that only pass on a feature's names. They are for users: no module imports them."""
+
 TABLE_NODES = f"{PACKAGE}.tables.nodes"
 
 PART_LOOKUP = (
@@ -68,6 +71,8 @@ def feature_of(module):
 def broken_rule(importer, imported, declared):
     """Return why a module must not import another, None if it may."""
     (own, part), (other, path) = feature_of(importer), feature_of(imported)
+    if is_within(imported, *SHORT_PATHS):
+        return "that path is for users; import the feature's module"
     if not own:
         if other:
             return "the core imports no feature"
@@ -111,6 +116,7 @@ def imports_of(*, with_types):
     return {
         (module, imported)
         for module in graph.modules
+        if not is_within(module, *SHORT_PATHS)
         for imported in graph.find_modules_directly_imported_by(module)
         if imported != module  # code that is pickled by value imports its own module
     }

@@ -23,7 +23,6 @@ from pydantic import (
 )
 from pydantic_core import PydanticCustomError
 
-from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import ExpressionError, explained
 from vgd_kernel.model.node import TOLERANT, WARNING_TYPE
@@ -171,6 +170,3 @@ class Item(BaseModel):
         """Omit None values, because Node-RED distinguishes a missing key from null."""
         dumped = cast("dict[str, Any]", handler(self))
         return {key: value for key, value in dumped.items() if value is not None}
-
-
-keep_moved_names(__name__)

@@ -34,7 +34,6 @@ from typing import Any, ClassVar, Literal, Self, get_args, get_origin, overload
 from pydantic import ConfigDict, Field, create_model
 
 from vgd_kernel._dataclasses import dataclass
-from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.message import Message, clone
@@ -386,6 +385,3 @@ def _field(parameter: inspect.Parameter, hint: Any, description: str | None) -> 
         hint = default.__class__
     title = parameter.name.replace("_", " ").capitalize()
     return hint, Field(default=default, title=title, description=description)
-
-
-keep_moved_names(__name__)

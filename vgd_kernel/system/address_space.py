@@ -5,7 +5,6 @@ import math
 import os
 from collections.abc import Mapping
 
-from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.system import posix
 
 _TIGHT_BYTES = 5e9
@@ -35,6 +34,3 @@ def limit_reservations(environment: Mapping[str, str]) -> None:
     with contextlib.suppress(OSError, AttributeError):  # it is not glibc
         ctypes.CDLL(None).mallopt(_M_ARENA_MAX, 1)
     os.environ.update({name: environment.get(name, value) for name, value in _VARIABLES.items()})
-
-
-keep_moved_names(__name__)

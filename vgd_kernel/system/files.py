@@ -14,7 +14,6 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import IO, Any, BinaryIO
 
-from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.system import posix
 
 DRAFT_SUFFIX = ".new"
@@ -362,6 +361,3 @@ def locked_folder(folder: Path) -> Iterator[None]:
                 stack.callback(os.close, descriptor)
                 lock_file(descriptor, wait=True)
         yield
-
-
-keep_moved_names(__name__)

@@ -24,7 +24,6 @@ from subprocess import STDOUT as STDOUT
 from subprocess import TimeoutExpired as TimeoutExpired
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.system import posix
 from vgd_kernel.system.host import CAN_FORK
 from vgd_kernel.system.retry import backoff_s
@@ -423,6 +422,3 @@ def signal_name(returncode: int | None) -> str | None:
 def last_lines(output: bytes, count: int = 1) -> str:
     """Return the end of a process's output, which usually says why it failed."""
     return "\n".join(output.decode(errors="replace").strip().splitlines()[-count:])
-
-
-keep_moved_names(__name__)

@@ -22,14 +22,19 @@ from typing import Any
 
 import psutil
 import zmq
-from vgd_kernel.model.partitions import Crossing
-from vgd_kernel.model.wires import Wires
-from vgd_kernel.services.wires import Exchange, Peer, RunWires
 
-# The previous release runs this script too, so it uses the module paths of that release.
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.services.security.curve import CurveKeys
+
+try:
+    from vgd_kernel.features.deployments.partitions import Crossing
+    from vgd_kernel.features.deployments.wires import Exchange, Peer, RunWires
+    from vgd_kernel.toolkit.distribution.wires import Wires
+except ModuleNotFoundError:  # the release without a log, which the benchmark compares with
+    from vgd_kernel.model.partitions import Crossing
+    from vgd_kernel.model.wires import Wires
+    from vgd_kernel.services.wires import Exchange, Peer, RunWires
 
 BURST = 500
 """Messages that a source sends at once."""

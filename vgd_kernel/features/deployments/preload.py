@@ -16,8 +16,7 @@ drawbacks:
 On other machines the worker needs an identity (`vgd ca`, ``VGD_IDENTITY``), and Dask's connections
 need the same authority. Without one it stays a plain Dask worker, and its log says why.
 
-This module is an entry point that assembles the parts as a command does. Users type its module
-path, so it must stay here.
+This module is an entry point that assembles the parts as a command does.
 """
 
 import logging

@@ -12,7 +12,6 @@ from collections import Counter
 from collections.abc import Callable
 from typing import Any
 
-from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.features.serving.errors import brief
 from vgd_kernel.features.serving.loading import Loaded, load
 from vgd_kernel.features.serving.registry import Registry
@@ -22,9 +21,6 @@ from vgd_kernel.features.serving.versions import Version
 from vgd_kernel.model.errors import VgdError, WorkerLostError
 from vgd_kernel.services.cluster.card import unreserved
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
-
-_ADDRESS = "vgd_kernel.services.serving.dask_replicas"
-"""This module's former path, from which Dask workers of earlier releases import the tasks."""
 
 WORKER_WAIT_S = 60.0
 """How long the first replica waits for a cluster to have a worker."""
@@ -135,7 +131,6 @@ class DaskReplica:
         return outputs
 
 
-@pickled_as(_ADDRESS)
 class _Batch:
     """The arguments of a task, in a form that Dask does not search for keys and tasks."""
 
@@ -143,7 +138,6 @@ class _Batch:
         self.key, self.version, self.rows = key, version, rows
 
 
-@pickled_as(_ADDRESS)
 def _answer(batch: _Batch, content: bytes | None) -> tuple[str, Outputs | VgdError | None]:
     """Run a batch; return the worker's address and the outputs, or None if it lacks the model."""
     from distributed import get_worker
@@ -160,6 +154,5 @@ def _answer(batch: _Batch, content: bytes | None) -> tuple[str, Outputs | VgdErr
         return worker, error
 
 
-@pickled_as(_ADDRESS)
 def _unload(key: str) -> None:
     _loaded.pop(key, None)

@@ -2,19 +2,13 @@
 
 from typing import Any
 
-from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.model.errors import FlowError, QueueFullError
 
-_ADDRESS = "vgd_kernel.services.serving.errors"
-"""This module's former path; workers also pickle these errors to clients of earlier releases."""
 
-
-@pickled_as(_ADDRESS)
 class UnknownModelError(FlowError):
     """A model, version or job does not exist."""
 
 
-@pickled_as(_ADDRESS)
 class DataError(FlowError):
     """Data that does not fit the model, or a request that cannot be read."""
 
@@ -27,12 +21,10 @@ class ColumnError(DataError):
         return DataError, self.args, {"original_type": ColumnError.__name__}
 
 
-@pickled_as(_ADDRESS)
 class TooLargeError(DataError):
     """A request beyond a stated limit."""
 
 
-@pickled_as(_ADDRESS)
 class BusyError(QueueFullError):
     """The queue is full; the same request may succeed later."""
 

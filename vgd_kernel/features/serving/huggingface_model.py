@@ -10,7 +10,6 @@ from typing import Any
 
 import numpy as np
 
-from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.features.documents.vectors.encoders import Encoder
 from vgd_kernel.features.serving.errors import brief
 from vgd_kernel.features.serving.rows import Outputs, Rows, text_of
@@ -89,6 +88,3 @@ def _texts(row: Any) -> list[str]:
     if isinstance(row, dict) and "text" in row and "text_pair" in row:
         return [text_of(row["text"]), text_of(row["text_pair"])]
     return [text_of(row)]
-
-
-keep_moved_names(__name__)

@@ -6,17 +6,12 @@ from typing import Annotated, Literal
 
 import msgspec
 
-from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.model.errors import FlowError
-
-_ADDRESS = "vgd_kernel.services.serving.versions"
-"""This module's former path; versions are also pickled to Dask workers of earlier releases."""
 
 Kind = Literal["onnx", "sklearn", "python", "huggingface"]
 Digest = Annotated[str, msgspec.Meta(pattern=r"\A[0-9a-f]{64}\Z")]
 
 
-@pickled_as(_ADDRESS)
 class Tensor(msgspec.Struct, frozen=True):
     """An input or output as the Open Inference Protocol describes it; -1 is any size."""
 
@@ -25,7 +20,6 @@ class Tensor(msgspec.Struct, frozen=True):
     shape: tuple[int, ...]
 
 
-@pickled_as(_ADDRESS)
 class Signature(msgspec.Struct, frozen=True):
     """A model's inputs and outputs.
 
@@ -40,7 +34,6 @@ class Signature(msgspec.Struct, frozen=True):
     features: tuple[str, ...] = ()
 
 
-@pickled_as(_ADDRESS)
 class Recipe(msgspec.Struct, frozen=True):
     """Instructions for loading a model file.
 
@@ -62,7 +55,6 @@ class Recipe(msgspec.Struct, frozen=True):
         return self.kind == "python" or bool(self.trusted)
 
 
-@pickled_as(_ADDRESS)
 class Version(msgspec.Struct, frozen=True):
     """An immutable version of a model.
 

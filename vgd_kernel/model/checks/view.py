@@ -6,7 +6,6 @@ A view has the flow's entries, their parsed configs and the enabled nodes.
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.model.document.wiring import is_structural
 from vgd_kernel.model.errors import Problem, ProblemCode, Severity
 from vgd_kernel.model.flow import FlowDocument
@@ -73,6 +72,3 @@ def make_problem(
         action=action,
         code=code,
     )
-
-
-keep_moved_names(__name__)

@@ -8,7 +8,6 @@ processes until the gateway's ``idle_timeout``.
 import contextlib
 from typing import Any
 
-from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.patches import isolate_tls_errors
 from vgd_kernel.toolkit.python.libraries import import_failure
@@ -42,8 +41,8 @@ def connect(address: str) -> Any:
             cluster = gateway.new_cluster(shutdown_on_close=False)
             cluster.adapt(minimum=1)
         client = cluster.get_client(set_as_default=False)
-        with contextlib.suppress(ImportError):  # the scheduler may have an older release
-            client.run_on_scheduler(pickled_as("vgd_kernel.system.tls_errors")(isolate_tls_errors))
+        with contextlib.suppress(ImportError):  # the scheduler may lack this package
+            client.run_on_scheduler(isolate_tls_errors)
     except Exception as error:  # noqa: BLE001 - aiohttp's, the gateway's, Dask's
         raise PlatformError(
             f"The Dask Gateway at {address.removeprefix(MARK)} did not provide a cluster: "

@@ -83,10 +83,10 @@ def _packed(work: Work) -> bytes:
     Raises:
         ExpressionError: It refers to something that cannot be pickled.
     """
-    from vgd_kernel.services.heavy.pickling import dump_function
+    import cloudpickle  # type: ignore[import-untyped]  # it has no types
 
     try:
-        return dump_function(work)
+        return bytes(cloudpickle.dumps(work))
     except Exception as error:  # noqa: BLE001 - whatever a value raises that cannot
         raise ExpressionError(
             f"The function cannot be pickled for another process: {error}. Open files and "

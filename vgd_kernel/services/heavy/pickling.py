@@ -15,12 +15,11 @@ from collections.abc import Callable, Sequence
 from contextvars import ContextVar
 from functools import cache
 from operator import attrgetter
-from types import CodeType, FunctionType, ModuleType
+from types import FunctionType
 from typing import IO, Any, SupportsIndex
 
 import cloudpickle  # type: ignore[import-untyped]  # it has no types
 
-from vgd_kernel._moved_modules import former_paths, moved, renamed
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.services.tables.arrow import from_arrow, knows_arrow, to_arrow
 from vgd_kernel.services.tables.columns import put_together, take_apart
@@ -78,11 +77,13 @@ def unpack(parts: Parts, folder: FlowFolder = NO_FOLDER) -> Any:
         _reader.reset(token)
 
 
-def find_in_folder(module: str, name: str) -> Any:
-    """Return a class or function from the folder that `unpack` got; None if it lacks it."""
-    with contextlib.suppress(Exception):  # its imports may be missing on this machine
+def _from_folder(module: str, name: str, copy: bytes) -> Any:
+    """Return a class or function from the folder that `unpack` got, or else its copy."""
+    with contextlib.suppress(Exception):  # it or its imports may be missing on this machine
         return attrgetter(name)(_reader.get().module(module, may_import=True))
-    return None
+    if not copy:
+        raise ImportError(f"Cannot import {name} from {module}. Copy that module here.")
+    return pickle.loads(copy)  # noqa: S301 - both ends are ours
 
 
 def _by_value(value: Any) -> bytes:
@@ -91,24 +92,6 @@ def _by_value(value: Any) -> bytes:
         return bytes(cloudpickle.dumps(value))
     except Exception:  # noqa: BLE001 - such as for a method that uses a lock
         return b""
-
-
-def _loader() -> Callable[[str, str, bytes], Any]:
-    """Return a function that is pickled by value, because earlier releases do not have it."""
-
-    def load(module: str, name: str, copy: bytes) -> Any:
-        import pickle
-        import sys
-
-        pickling = sys.modules.get("vgd_kernel.services.heavy.pickling")
-        find = getattr(pickling, "find_in_folder", None)
-        if find and (own := find(module, name)) is not None:
-            return own
-        if not copy:
-            raise ImportError(f"Cannot import {name} from {module}. Copy that module here.")
-        return pickle.loads(copy)  # noqa: S301 - both ends are ours
-
-    return load
 
 
 class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]  # it has no types
@@ -128,7 +111,7 @@ class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]  # it has no types
 
     def reducer_override(self, value: Any) -> Any:
         if isinstance(value, _NAMED) and self._is_in_folder(value):
-            return _loader(), (value.__module__, value.__qualname__, _by_value(value))
+            return _from_folder, (value.__module__, value.__qualname__, _by_value(value))
         reduce = self._reducers.get(type(value))
         return super().reducer_override(value) if reduce is None else reduce(value)
 
@@ -159,68 +142,6 @@ def _of_arrow(parts: Any, index: Any, names: Any, attrs: Any, *stream: Any) -> A
     frame = from_arrow(parts, stream, lambda series: series)
     frame.index, frame.columns, frame.attrs = index, names, attrs
     return frame
-
-
-def dump_function(function: Callable[..., Any]) -> bytes:
-    """Pickle a node's function for another process, which may run an earlier release.
-
-    Raises:
-        Exception: The function cannot be pickled.
-    """
-    file = io.BytesIO()
-    _FunctionPickler(file).dump(function)
-    return file.getvalue()
-
-
-class _FunctionPickler(cloudpickle.Pickler):  # type: ignore[misc]  # it has no types
-    """Pickles references to moved modules and names with all paths, for the reader to try.
-
-    The lookup travels as bytecode, because earlier releases do not have it. So it is used only in a
-    pickle that already has bytecode, and therefore needs the same version of Python anyway.
-    """
-
-    def __init__(self, file: IO[bytes]) -> None:
-        super().__init__(file)
-        self._has_bytecode = False
-
-        def find(paths: list[str], names: list[str]) -> Any:
-            import contextlib
-            import importlib
-
-            modules = []
-            for path in paths:
-                with contextlib.suppress(ModuleNotFoundError):
-                    modules.append(importlib.import_module(path))
-                    for name in names:
-                        if hasattr(modules[-1], name):
-                            return getattr(modules[-1], name)
-            if modules and not names:  # all are imported, since code may spell out any of them
-                if len(set(modules)) == 1:
-                    return modules[0]
-                merged = ModuleType(paths[0])  # the reader still has them as separate modules
-                for module in reversed(modules):
-                    vars(merged).update(vars(module))
-                return merged
-            missing = ".".join([paths[0], *names[:1]])
-            raise ImportError(f"This worker cannot import {missing}. Upgrade VisualGridDev on it.")
-
-        self._find = find
-
-    def reducer_override(self, value: Any) -> Any:
-        self._has_bytecode |= isinstance(value, CodeType)
-        reduced = super().reducer_override(value)
-        if reduced is not NotImplemented or not self._has_bytecode:
-            return reduced
-        if isinstance(value, ModuleType):
-            module = value.__name__
-            if aliases := [old for old in former_paths(module) if moved()[old] == (module,)]:
-                return self._find, ([module, *aliases], [])
-        elif isinstance(value, _NAMED):
-            module, name = value.__module__, getattr(value, "__qualname__", ".")
-            old_names = [old for old, new in renamed(module).items() if new == name]
-            if "." not in name and (former_paths(module) or old_names):
-                return self._find, ([module, *former_paths(module)], [name, *old_names])
-        return NotImplemented
 
 
 class Packed:

@@ -5,7 +5,6 @@ from collections.abc import Container, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.model.document.layout import is_placed
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.revisions.difference import MISSING, same
@@ -214,6 +213,3 @@ def _place(call: Call, entry: Mapping[str, Any], built: Built, registry: Registr
         arguments["raw"] = arguments.get("raw", {}) | raw
     if omit := [key for key in expected if key not in entry]:
         arguments["omit"] = [*arguments.get("omit", ()), *omit]
-
-
-keep_moved_names(__name__)

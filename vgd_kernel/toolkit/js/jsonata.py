@@ -18,7 +18,6 @@ from uuid import UUID
 
 import msgspec
 
-from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.model.context import DEFAULT_STORE, Context
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.message import UNDEFINED, Message
@@ -600,9 +599,6 @@ class ThreadOwned[Held]:
     def __del__(self) -> None:
         if get_native_id() != self._thread:
             _ORPHANS.setdefault(self._thread, []).append(self.held)
-
-
-keep_moved_names(__name__)
 
 
 def with_selections(expression: str) -> str:

@@ -10,7 +10,6 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
-from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.toolkit.js.values import to_json_text
 
@@ -307,6 +306,3 @@ def _of_comparison(message: str, text: str, evaluate: Try) -> str:
         return f"T2010: The expressions {sign} evaluate to numeric or string values"
     left, right = (to_json_text(seen.get(side)) for side in ("left", "right"))
     return f"T2009: The values {left} and {right} {sign} be of the same data type"
-
-
-keep_moved_names(__name__)

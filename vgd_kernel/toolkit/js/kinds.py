@@ -9,17 +9,12 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any, ClassVar, NoReturn
 from weakref import finalize
 
-from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.message import UNDEFINED, clone_value
-
-_ADDRESS = "vgd_kernel.model.javascript_kinds"
-"""Messages are pickled for Dask workers, and older ones have these classes at this path."""
 
 _TAGGED = ("ArrayBuffer", "DataView", "Promise", "SharedArrayBuffer", "WeakMap", "WeakSet")
 
 
-@pickled_as(_ADDRESS)
 class BigInt(int):
     """An integer of any size, which ``JSON.stringify`` rejects."""
 
@@ -29,7 +24,6 @@ class BigInt(int):
         return self
 
 
-@pickled_as(_ADDRESS)
 class Lent:
     """A handle to a value that stays in its isolate: a class, promise, function or symbol.
 
@@ -54,14 +48,12 @@ class Lent:
         return self
 
 
-@pickled_as(_ADDRESS)
 class SymbolValue(Lent):
     """A symbol."""
 
     __slots__ = ()
 
 
-@pickled_as(_ADDRESS)
 class FunctionValue(Lent):
     """A function."""
 
@@ -76,7 +68,6 @@ class FunctionValue(Lent):
         )
 
 
-@pickled_as(_ADDRESS)
 class ObjectValue(dict[str, Any]):
     """An object with internal state besides its properties, which are the dict's items.
 
@@ -231,7 +222,6 @@ class ArrayValue(list[Any]):
         return result
 
 
-@pickled_as("vgd_kernel.model.error_value")
 class ErrorValue(dict[str, Any]):
     """A JavaScript Error in a message: a dict with ``name``, ``message`` and maybe ``code``.
 

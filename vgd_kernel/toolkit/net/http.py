@@ -11,7 +11,6 @@ from functools import lru_cache
 from typing import Any, Protocol, runtime_checkable
 
 from vgd_kernel._dataclasses import dataclass
-from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.toolkit.security.guard import NO_GUARD, Guard, guard_of
 
@@ -118,7 +117,6 @@ def _header_problem(name: str, value: str) -> tuple[str, str]:
     return "", ""
 
 
-@pickled_as("vgd_kernel.model.network")
 class HttpRequest(dict[str, Any]):
     """An incoming request, ``msg.req``, with the keys of Express (``params``, ``query``, …)."""
 

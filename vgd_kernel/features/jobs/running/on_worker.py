@@ -11,7 +11,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running import JobRunner
@@ -31,7 +30,6 @@ POLL_S = 0.5
 """Polling interval for cancellation, because Dask does not interrupt a running task."""
 
 
-@pickled_as("vgd_kernel.app")
 def deliver_here(order: Order) -> Delivery:
     """Execute a job's run for a server; called on a worker of its Dask cluster."""
     local = {SERVER_FOLDER_VARIABLE: str(Path.cwd())}  # the worker's settings, as for deployments

@@ -3,11 +3,6 @@
 from dataclasses import dataclass, field
 from typing import Any
 
-from vgd_kernel._moved_modules import pickled_as
-
-_ADDRESS = "vgd_kernel.services.schedule.running.on_worker"
-
-
 CAPABILITY = "job-runs"
 """Marks a worker with typed due times, the grace period and output limits, which also fails a flow
 with left-out nodes."""
@@ -22,7 +17,6 @@ PANDAS_CAPABILITY = "job-pandas"
 """Marks a worker that records a notebook's pandas steps; others would ignore the option."""
 
 
-@pickled_as(_ADDRESS)
 @dataclass(frozen=True, slots=True)
 class Order:
     """A request to a worker to run a job.
@@ -59,7 +53,6 @@ class Order:
     appends: bytes = field(default=b"", repr=False)
 
 
-@pickled_as(_ADDRESS)
 @dataclass(frozen=True, slots=True)
 class Delivery:
     """A worker's response to an `Order`.

@@ -4,7 +4,3 @@
 - `syntax`: parses a statement with sqlglot, for `effects` (what it changes) and `column_use`.
 - `access`: the files that a node's statements read and write.
 """
-
-from vgd_kernel._moved_modules import keep_moved_names
-
-keep_moved_names(__name__)

@@ -4,8 +4,6 @@ from typing import Any
 
 import numpy as np
 
-from vgd_kernel._moved_modules import pickled_as
-
 _CHUNK = 15_000
 """The intermediate results for so many rows stay in the processor's cache and the heap."""
 
@@ -30,7 +28,6 @@ def drop_noise(numbers: Any, sizes: Any) -> Any:
     return rounded if is_noise.all() else np.where(is_noise, rounded, numbers)
 
 
-@pickled_as("vgd_kernel.features.tables.nodes._helpers.noise")
 def float_formula(formula: Any, columns: Any) -> Any:
     """Calculate nested tuples of (left, sign, right); an integer is the position of a column."""
     operations = {"+": np.add, "-": np.subtract, "*": np.multiply, "/": np.divide}
