@@ -72,11 +72,11 @@ def test_summaries_name_only_fields_that_exist():
         check(cls.spec.summary, cls)
 
 
-def test_a_step_is_found_by_its_label_and_by_its_type():
+def test_a_step_is_found_by_its_label():
     flow = Flow("sorted")
     step = flow.read_table("a.csv").sort_rows("price")
     assert lines(step.entry) == ["sort by price", "sort rows"]
-    assert flow.find("sort by price")["id"] == flow.find("sort rows")["id"] == step.id
+    assert flow.find("sort by price")["id"] == step.id
     unfinished = step.sort_rows(id="unfinished")
     assert flow.find("sort rows")["id"] == unfinished.id
 

@@ -376,11 +376,6 @@ def test_a_mistake_says_what_to_write_and_leaves_nothing_behind(build, says):
 @pytest.mark.parametrize(
     ("names", "type"),
     [
-        (("group rows", "group and summarise"), "group rows"),
-        (("clean table", "fill and clean"), "clean table"),
-        (("pivot table", "pivot and unpivot"), "pivot table"),
-        (("unique rows", "unique and sample"), "unique rows"),
-        (("select columns", "select and rename columns"), "select columns"),
         (("write file", "file"), "file"),
         (("read file", "file in"), "file in"),
         (("filter", "rbe"), "rbe"),

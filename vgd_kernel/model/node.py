@@ -195,7 +195,6 @@ class NodeSpec(CategoryTraits):
             first in its category, and ``output`` last.
         best_for: Lowercase searches for which it is the first result, even before a type of that
             name.
-        aliases: Other names that `Flow.add`, the node methods and the palette's search accept.
 
     The form and the node's Python method read these.
 
@@ -288,7 +287,6 @@ class NodeSpec(CategoryTraits):
     roles: tuple[Role, ...] = ()
     guarded: bool = False
     best_for: tuple[str, ...] = ()
-    aliases: tuple[str, ...] = ()
     positional: tuple[str, ...] = ()
     browse: Mapping[str, Browse] = field(default_factory=dict)
     needs: tuple[str, ...] = ()

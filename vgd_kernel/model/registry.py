@@ -485,15 +485,7 @@ def entry_name(entry: Mapping[str, Any]) -> str:
 def _with_label(entries: list[Entry], label: str, registry: Registry | None) -> list[Entry]:
     """Return the nodes that the canvas shows with a label."""
     nodes = [(entry, (registry or installed()).get(entry["type"])) for entry in entries]
-    if labeled := [entry for entry, cls in nodes if label in labels_of(entry, cls)]:
-        return labeled
-    # Older programs find an unnamed table step by its type, which was once its label.
-    return [
-        entry
-        for entry, cls in nodes
-        if cls is not None and cls.spec.summary_replaces_label
-        if label == (cls.spec.label or cls.spec.type) and not entry.get("name")
-    ]
+    return [entry for entry, cls in nodes if label in labels_of(entry, cls)]
 
 
 FlowDocument._with_label = _with_label

@@ -59,7 +59,7 @@ def describe(cls: type[Node], name: str = "") -> dict[str, Any]:
         "needsInput": _needs_input(cls),
         "config": spec.config,
         "hears": spec.hears,
-        "tags": [*spec.tags, *spec.aliases],
+        "tags": list(spec.tags),
         "bestFor": list(spec.best_for),
         "ports": {
             "accepts": describe_shape(spec.accepts),

@@ -57,12 +57,7 @@ def methods(registry: Registry) -> dict[str, str]:
 
 def _spellings(registry: Registry) -> dict[str, str]:
     """Return the type of every accepted name, in snake case."""
-    others = {
-        snake_case(name): type
-        for type, cls in registry.shown.items()
-        for name in (type, *cls.spec.aliases)
-    }
-    return others | methods(registry)
+    return {snake_case(type): type for type in registry.shown} | methods(registry)
 
 
 def type_of_method(registry: Registry, name: str) -> str | None:
@@ -110,13 +105,13 @@ def foreign_type_of_method(registry: Registry, name: str) -> str | None:
         cls = registry.get(type)
         if cls is None or cls.spec.hidden:
             continue
-        if name in map(snake_case, (type, canvas_name(type, cls), *cls.spec.aliases)):
+        if name in map(snake_case, (type, canvas_name(type, cls))):
             return type
     return None
 
 
 def resolve_type(registry: Registry, name: str) -> str:
-    """Return the type for a type name, palette name, alias or method name.
+    """Return the type for a type name, palette name or method name.
 
     Raises:
         UnknownNodeError: No type matches. The message suggests similar names.

@@ -27,8 +27,7 @@ def describe_method(type: str) -> dict[str, str]:
     except UnknownNodeError:
         if flow.registry.failure(type):  # the error says why the type did not load
             raise
-        specs = {known: cls.spec for known, cls in flow.registry.shown.items()}
-        keywords = {known: (*spec.tags, *spec.aliases) for known, spec in specs.items()}
+        keywords = {known: cls.spec.tags for known, cls in flow.registry.shown.items()}
         raise unknown_type(type, keywords) from None
     if name is None:
         raise FlowError(f'The node type "{type}" has no method. Use flow.add("{type}", …).')

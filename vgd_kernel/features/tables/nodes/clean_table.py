@@ -297,7 +297,6 @@ class CleanTable(TableStep):
 
     spec = step_spec(
         "clean table",
-        aliases=("fill and clean",),
         icon="heal",
         summary=(Phrase("{rules}", rows={"rules": Rows(Cleaning, _RULE, "; ")}),),
         needs=("rules", "rules.action", "rules.value"),

@@ -65,7 +65,6 @@ class GroupRows(TableStep):
 
     spec = step_spec(
         "group rows",
-        aliases=("group and summarise", "group and summarize"),
         icon="group",
         summary=(
             Phrase("by {by}[, {keyFormulas}][: {summaries}]", rows=_ROWS),

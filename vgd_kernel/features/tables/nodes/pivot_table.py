@@ -81,7 +81,6 @@ class PivotTable(TableStep):
 
     spec = step_spec(
         "pivot table",
-        aliases=("pivot and unpivot",),
         icon="grid",
         summary=(
             Phrase("unpivot[ {columns}] to {namesTo}, {valuesTo}", _UNPIVOTS),

@@ -75,7 +75,6 @@ class SelectColumns(TableStep):
 
     spec = step_spec(
         "select columns",
-        aliases=("select and rename columns",),
         icon="table",
         summary=(
             Phrase("remove {columns}" + _NEW_NAMES, {"action": ["drop"]}, _RENAMES),

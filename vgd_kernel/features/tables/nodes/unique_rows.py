@@ -27,7 +27,6 @@ class UniqueRows(TableStep):
 
     spec = step_spec(
         "unique rows",
-        aliases=("unique and sample",),
         icon="copy",
         summary=(
             Phrase("one row per {columns}", {"action": ["unique"], "keep": ["first"]}),
