@@ -11,11 +11,10 @@ from pathlib import Path
 
 import dialing
 import patience
+import ports
 import pytest
 from ports import closed_port, free_port
 from waiting import wait_until
-
-from vgd_kernel.testing.nodered import ports
 
 TESTS = Path(__file__).parents[1]
 

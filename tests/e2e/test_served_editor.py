@@ -18,6 +18,7 @@ import pytest
 from lab_driver import name_field, picture, stand_still, use_tool, write_code
 from nginx import nginx
 from nodered.install import install
+from nodered_cases.fixtures import make_certificate
 from npm_registry import NpmRegistry
 from patience import INSTALL_MS
 from playwright.sync_api import Browser, Page, expect
@@ -28,7 +29,6 @@ from servers import Served
 from waiting import wait_until
 
 from vgd_kernel.services.nodejs.executable import find_nodejs
-from vgd_kernel.testing.nodered.fixtures import make_certificate
 
 pytestmark = pytest.mark.e2e
 

@@ -7,6 +7,7 @@ With ``--no-javascript`` it does not start V8.
 
 import json
 import os
+import runpy
 import signal
 import socket
 import sys
@@ -81,7 +82,7 @@ def canvas():
     """Be the browser of a canvas in a real kernel."""
     from jupyter_client.manager import KernelManager
 
-    from vgd_kernel.testing.nodered.ports import free_port
+    free_port = runpy.run_path(str(Path(__file__).parents[1] / "tools/ports.py"))["free_port"]
 
     def receive(is_wanted):
         while not is_wanted(

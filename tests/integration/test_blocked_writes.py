@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 
 import pytest
+from nodered_cases.fixtures import Broker
 from pgbouncer_server import pgbouncer
 from ports import free_port
 from postgres_server import postgres_server
@@ -12,7 +13,6 @@ from sql_plant import INSERT, Plant
 from waiting import until
 
 import vgd_kernel as vgd
-from vgd_kernel.testing.nodered.fixtures import Broker
 
 pytestmark = [
     pytest.mark.asyncio,

@@ -7,13 +7,13 @@ import sqlite3
 import struct
 
 import pytest
+from nodered_cases.fixtures import Broker
 from ports import free_port
 from processes import Processes
 from servers import start_platform
 from waiting import until, until_value
 
 from vgd_kernel import Flow
-from vgd_kernel.testing.nodered.fixtures import Broker
 
 pytestmark = [
     pytest.mark.integration,

@@ -20,6 +20,7 @@ import ledger_seeds
 import psutil
 import pytest
 from faults.cables import Cables
+from nodered_cases.fixtures import Broker
 from patience import PATIENCE_S
 from ports import free_port
 from processes import Processes
@@ -31,7 +32,6 @@ from waiting import until
 
 from vgd_kernel.features.community.installed import community_types
 from vgd_kernel.model.registry import installed
-from vgd_kernel.testing.nodered.fixtures import Broker
 
 pytestmark = [
     pytest.mark.integration,

@@ -3,13 +3,13 @@
 import asyncio
 
 import pytest
+from nodered_cases.fixtures import Broker
 from ports import free_port
 from servers import run_platform
 from waiting import until
 
 import vgd_kernel as vgd
 from vgd_kernel.features.deployments.store.journal import JournalTable
-from vgd_kernel.testing.nodered.fixtures import Broker
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.needs("mosquitto", "mosquitto-clients")]
 

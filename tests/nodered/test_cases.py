@@ -13,12 +13,11 @@ from time import monotonic
 
 import pytest
 from fallbacks import use_posted_v8, use_reference_jsonata
-
-from vgd_kernel.testing.nodered import load_cases, steady_loop
-from vgd_kernel.testing.nodered.__main__ import Verdict, main, run_cases
-from vgd_kernel.testing.nodered.case import Case
-from vgd_kernel.testing.nodered.player import searchable_path
-from vgd_kernel.testing.nodered.steady_loop import SteadyLoop
+from nodered_cases import load_cases, steady_loop
+from nodered_cases.__main__ import Verdict, main, run_cases
+from nodered_cases.case import Case
+from nodered_cases.player import searchable_path
+from nodered_cases.steady_loop import SteadyLoop
 
 CASES = Path(__file__).parent / "cases"
 """Given with the project: the ordinary uses of each node type."""

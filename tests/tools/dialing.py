@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from typing import Any
 from urllib.parse import urlsplit
 
-from vgd_kernel.testing.nodered.ports import PORTS
+from ports import PORTS
 
 _own_hosts: set[str] = set()
 _own_addresses: set[tuple[str | None, int | None]] = set()

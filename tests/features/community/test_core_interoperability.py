@@ -12,11 +12,11 @@ from pathlib import Path
 import aiohttp
 import psutil
 import pytest
+from nodered_cases.fixtures import Broker, make_certificate
 from ports import free_port
 from waiting import until
 
 from vgd_kernel.model.errors import FlowInvalidError
-from vgd_kernel.testing.nodered.fixtures import Broker, make_certificate
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
 

@@ -11,6 +11,7 @@ import pandas as pd
 import pytest
 import pytest_asyncio
 import zmq
+from nodered_cases.fixtures import Broker
 from ports import free_port
 from waiting import until
 
@@ -26,7 +27,6 @@ from vgd_kernel.services import typed_json
 from vgd_kernel.services.contexts.sqlite_store import ValueFile
 from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
 from vgd_kernel.services.security.curve import CurveKeys
-from vgd_kernel.testing.nodered.fixtures import Broker
 from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse
 from vgd_kernel.toolkit.net.mqtt import MqttMessage, MqttOptions
 

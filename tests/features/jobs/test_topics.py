@@ -3,13 +3,13 @@
 import asyncio
 
 import pytest
+from nodered_cases.fixtures import Broker
 from ports import free_port
 from waiting import until_value
 
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.topics import Topics, read_payload
 from vgd_kernel.services.network.mqtt_client import OwnMqttConnector, ReconnectingClient
-from vgd_kernel.testing.nodered.fixtures import Broker
 from vgd_kernel.toolkit.net.mqtt import MqttMessage, MqttOptions
 
 TRIGGER = {"kind": "topic", "topic": "plant/+/done", "parameter": "n"}

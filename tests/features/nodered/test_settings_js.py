@@ -10,6 +10,7 @@ from contextlib import asynccontextmanager
 
 import httpx
 import pytest
+from nodered_cases.fixtures import make_certificate
 from waiting import PATIENCE_S, until
 
 from vgd_kernel.features.nodered.flows_file import open_runtime
@@ -19,7 +20,6 @@ from vgd_kernel.features.nodered.settings_js.translation import user_settings
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.settings import Settings
-from vgd_kernel.testing.nodered.fixtures import make_certificate
 
 pytestmark = pytest.mark.integration
 

@@ -7,6 +7,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from nodered_cases import load_cases
+from nodered_cases.__main__ import run_cases
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine import RunOptions, start
@@ -16,8 +18,6 @@ from vgd_kernel.model.services import FlowLimits
 from vgd_kernel.services.nodejs.executable import find_nodejs
 from vgd_kernel.services.nodejs.functions.factory import FunctionSidecarFactory
 from vgd_kernel.testing.engines import engines
-from vgd_kernel.testing.nodered import load_cases
-from vgd_kernel.testing.nodered.__main__ import run_cases
 from vgd_kernel.toolkit.js.sidecar import FALLBACK_MODULES, Sidecars
 
 MISSING = "no-such-node"

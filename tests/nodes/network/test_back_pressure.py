@@ -10,11 +10,11 @@ from typing import Any
 
 import aiohttp
 import pytest
+from nodered_cases.fixtures import Broker
 from ports import free_port
 from waiting import until
 
 from vgd_kernel.nodes.network import _http_backlog
-from vgd_kernel.testing.nodered.fixtures import Broker
 from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 OpenFlow = Callable[..., AbstractAsyncContextManager[Any]]

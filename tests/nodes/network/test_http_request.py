@@ -11,10 +11,10 @@ from typing import Any
 
 import pytest
 import websockets
+from nodered_cases.fixtures import make_certificate
 from ports import closed_port, free_port
 
 from vgd_kernel.model import FlowDocument
-from vgd_kernel.testing.nodered.fixtures import make_certificate
 from vgd_kernel.toolkit.net.proxies import is_direct
 
 OpenFlow = Callable[..., AbstractAsyncContextManager[Any]]

@@ -9,9 +9,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from nodered_cases.fixtures import Broker
 from ports import free_port
-
-from vgd_kernel.testing.nodered.fixtures import Broker
 
 OpenFlow = Callable[..., AbstractAsyncContextManager[Any]]
 

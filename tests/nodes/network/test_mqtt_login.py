@@ -3,11 +3,11 @@
 import subprocess
 
 import pytest
+from nodered_cases.fixtures import Broker
 from ports import free_port
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.nodes.network._mqtt_broker import address, options_of
-from vgd_kernel.testing.nodered.fixtures import Broker
 
 
 @pytest.mark.parametrize("field", ["broker", "url"])

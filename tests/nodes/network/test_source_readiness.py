@@ -4,11 +4,11 @@ import asyncio
 import socket
 
 import pytest
+from nodered_cases.fixtures import Broker
 from ports import free_port
 from waiting import until
 
 from vgd_kernel.nodes.network import _listening
-from vgd_kernel.testing.nodered.fixtures import Broker
 
 pytestmark = pytest.mark.asyncio
 

@@ -10,9 +10,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from nodered_cases.fixtures import make_certificate
 from ports import free_port
-
-from vgd_kernel.testing.nodered.fixtures import make_certificate
 
 OpenFlow = Callable[..., AbstractAsyncContextManager[Any]]
 

@@ -11,12 +11,12 @@ from urllib.parse import parse_qs
 import pandas as pd
 import pytest
 from counterparts import calling, error_of, result_of, serving, status_of
+from nodered_cases.fixtures import Broker
 from ports import closed_port, free_port
 from waiting import wait_until
 
 from vgd_kernel import Flow
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.testing.nodered.fixtures import Broker
 
 PARENT = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 

@@ -12,6 +12,7 @@ import aiohttp
 import bcrypt
 import pytest
 import pytest_asyncio
+from nodered_cases.fixtures import make_certificate
 from patience import PATIENCE_S
 from ports import closed_port, free_port
 from waiting import until
@@ -36,7 +37,6 @@ from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.port_holders import PortHolders
 from vgd_kernel.services.network.webhook_forwarding import Front
 from vgd_kernel.services.store import Store
-from vgd_kernel.testing.nodered.fixtures import make_certificate
 from vgd_kernel.toolkit.distribution.placement import Placement
 from vgd_kernel.toolkit.net.http import HttpServer
 

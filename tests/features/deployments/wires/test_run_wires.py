@@ -9,6 +9,7 @@ from typing import ClassVar
 import pandas as pd
 import pytest
 import pytest_asyncio
+from nodered_cases.fixtures import Broker
 from ports import free_port
 from waiting import until
 
@@ -22,7 +23,6 @@ from vgd_kernel.services.contexts.persistence import StatePersister
 from vgd_kernel.services.dead_letters import completed, dead_letter
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
-from vgd_kernel.testing.nodered.fixtures import Broker
 from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.integration]

@@ -9,6 +9,7 @@ import pytest_asyncio
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 from mail_server import PASSWORD, mail_server
+from nodered_cases.fixtures import Broker
 from ports import free_port
 from pydantic import SecretStr
 from tornado.httpserver import HTTPServer
@@ -28,7 +29,6 @@ from vgd_kernel.model.rights import ROLES
 from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
 from vgd_kernel.services.secrets import ExternalSecrets
 from vgd_kernel.settings import read_settings
-from vgd_kernel.testing.nodered.fixtures import Broker
 from vgd_kernel.toolkit.net.mqtt import MqttMessage, MqttOptions, MqttSubscription
 
 pytestmark = pytest.mark.asyncio

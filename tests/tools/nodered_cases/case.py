@@ -5,9 +5,9 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
+from nodered_cases.actions import NETWORK_ACTIONS
+from nodered_cases.fixtures import FIXTURES
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.testing.nodered.actions import NETWORK_ACTIONS
-from vgd_kernel.testing.nodered.fixtures import FIXTURES
 
 Case = dict[str, Any]
 """A case file's content; its fields are those of the collection's README."""

@@ -10,9 +10,10 @@ from ipaddress import ip_address
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from ports import closed_port, free_port
+
+from nodered_cases.actions import end_connections
 from vgd_kernel.system.process import DEVNULL, Process, start
-from vgd_kernel.testing.nodered.actions import end_connections
-from vgd_kernel.testing.nodered.ports import closed_port, free_port
 
 FIXTURES = frozenset({"mqtt", "cert", "proxy"})
 """The fixtures that a case can request."""
@@ -128,7 +129,7 @@ class Broker:
             command, stdout=DEVNULL, stderr=DEVNULL, start_new_session=False
         )
         async with asyncio.timeout(60):
-            while not await _accepts(self._port):  # noqa: ASYNC110 - another process's state
+            while not await _accepts(self._port):
                 await asyncio.sleep(0.02)
         return self
 

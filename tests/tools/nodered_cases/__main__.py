@@ -1,4 +1,4 @@
-"""Runs a folder of Node-RED conformance cases: ``python -m vgd_kernel.testing.nodered``."""
+"""Runs a folder of Node-RED conformance cases: ``python -m nodered_cases``."""
 
 import argparse
 import asyncio
@@ -9,11 +9,11 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Literal
 
+from nodered_cases.case import Case, load_cases, missing
+from nodered_cases.judge import judge
+from nodered_cases.player import play
+from nodered_cases.steady_loop import SteadyLoop
 from vgd_kernel.model.registry import Registry, installed
-from vgd_kernel.testing.nodered.case import Case, load_cases, missing
-from vgd_kernel.testing.nodered.judge import judge
-from vgd_kernel.testing.nodered.player import play
-from vgd_kernel.testing.nodered.steady_loop import SteadyLoop
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,7 +84,7 @@ async def _run_cases(
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run the cases of a folder; return 1 when one failed, 2 when there is none."""
     parser = argparse.ArgumentParser(
-        prog="python -m vgd_kernel.testing.nodered",
+        prog="python -m nodered_cases",
         description="Replay the test cases recorded from Node-RED.",
     )
     parser.add_argument("folder", type=Path, metavar="CASES_DIR")
@@ -103,7 +103,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     try:
         cases = load_cases(options.folder)
     except FileNotFoundError as error:
-        print(error, file=sys.stderr)  # noqa: T201 - a command line
+        print(error, file=sys.stderr)
         return 2
     if options.only:
         cases = [case for case in cases if case["name"] in options.only.split(",")]
@@ -122,12 +122,12 @@ def _print(verdicts: Sequence[Verdict], *, as_json: bool) -> None:
         for outcome in ("passed", "failed", "not run")
     }
     if as_json:
-        print(json.dumps({"cases": [asdict(item) for item in verdicts], **counts}))  # noqa: T201
+        print(json.dumps({"cases": [asdict(item) for item in verdicts], **counts}))
         return
     for item in verdicts:
-        print(item)  # noqa: T201 - a command line
+        print(item)
     rest = f", {counts['not run']} not run" if counts["not run"] else ""
-    print(f"{counts['passed']} passed, {counts['failed']} failed{rest}")  # noqa: T201
+    print(f"{counts['passed']} passed, {counts['failed']} failed{rest}")
 
 
 if __name__ == "__main__":

@@ -15,6 +15,9 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from nodered_cases.actions import GAP_S, NETWORK_ACTIONS
+from nodered_cases.case import Case, refuses
+from nodered_cases.fixtures import Fixtures, free_ports
 from vgd_kernel.engine import DeployKind, Run, RunOptions, start
 from vgd_kernel.engine.state.contexts import GLOBAL, Contexts
 from vgd_kernel.model.flow import FlowDocument
@@ -26,9 +29,6 @@ from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.settings import whole_environment
 from vgd_kernel.testing.engines import engines
-from vgd_kernel.testing.nodered.actions import GAP_S, NETWORK_ACTIONS
-from vgd_kernel.testing.nodered.case import Case, refuses
-from vgd_kernel.testing.nodered.fixtures import Fixtures, free_ports
 from vgd_kernel.toolkit.js.debug_encoding import encode as encode_value
 from vgd_kernel.toolkit.js.kinds import BigInt, ErrorValue, Lent, ObjectValue
 from vgd_kernel.toolkit.js.values import in_order, number_text, to_iso, to_text, type_name
