@@ -12,10 +12,12 @@ from pathlib import Path
 import pytest
 from docs import build, notebooks
 from docs.tables import anchor
+from method_examples import methods
 from nbformat import reads, v4
 from vgd_server.routes import templates
 
 from vgd_kernel import Flow
+from vgd_kernel.features.tables.formulas.catalog import catalog
 from vgd_kernel.model import errors, installed
 from vgd_kernel.notebook.node_methods import method_names, signature_in
 from vgd_kernel.toolkit.builder.parameters import ANNOTATIONS
@@ -47,6 +49,14 @@ def expected(kind: str, names: Iterable[str]) -> set[str]:
 def test_every_node_type_has_its_entry_and_every_entry_is_a_node_type(pages: Path) -> None:
     shown = [name for name, cls in installed().classes.items() if not cls.spec.hidden]
     assert entries(pages, "node") == expected("node", shown)
+
+
+def test_every_formula_function_has_one_entry_with_its_example(pages: Path) -> None:
+    text = (pages / "reference/formulas.md").read_text("utf-8")
+    found = re.findall(r"^### `(?:x\.|col\.when\(\)\.)?(.+?)`$(.*?)(?=^##|\Z)", text, re.M | re.S)
+    assert sorted(name for name, _ in found) == sorted([*methods(), "expr.env"])
+    assert [name for name, entry in found if "```pycon\n>>> " not in entry] == []
+    assert [each.name for each in catalog().values() if text.count(f"`{each.usage}`") != 1] == []
 
 
 def test_every_route_has_its_entry_and_every_entry_is_a_route(pages: Path) -> None:

@@ -67,7 +67,7 @@ def test_the_launcher_copies_the_guide_and_keeps_the_user_s_edits(plain_lab, pag
     jobs = "vgd-guide-2/reference/jobs.md"
     run_command(page, "docmanager:open", path=jobs, factory="Markdown Preview")
     # JupyterLab handles a link's clicks once it has resolved its URL
-    page.locator('a[href*="/reference/tables.md"][href$="#Changing-paths"]').first.click()
+    page.locator('a[href*="/reference/writing-tables.md"][href$="#Changing-paths"]').first.click()
     expect(page.get_by_role("heading", name="Changing paths")).to_be_in_viewport()
 
 

@@ -35,7 +35,7 @@ def test_the_generated_files_are_current():
         return ast.unparse(tree).splitlines()
 
     for path, text in stubs.generated().items():
-        has_examples = path.suffix == ".md" or path.name == "column_stubs.pyi"
+        has_examples = path.name == "column_stubs.pyi"
         compared = str.splitlines if has_examples else without_docstrings
         assert compared(path.read_text("utf-8")) == compared(text), (
             f"{path.name} is out of date. Run `make fix`."

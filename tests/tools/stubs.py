@@ -269,9 +269,6 @@ def generated():
     texts = {PACKAGE / name: "\n".join([NOTICE, *lines, ""]) for name, lines in files.items()}
     add_column = PACKAGE / "features/tables/nodes/add_column.py"
     texts[add_column] = formula_reference.with_overview(add_column.read_text("utf-8"))
-    reference = PACKAGE.parent / "notebooks/reference"
-    texts[reference / "formulas.md"] = formula_reference.page()
-    texts[reference / "formula-examples.md"] = formula_reference.examples_page()
     return texts
 
 

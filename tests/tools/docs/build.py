@@ -22,7 +22,17 @@ from vgd_kernel.system.patches import defer_iri_grammar  # noqa: E402
 
 defer_iri_grammar()  # nbformat would have it compiled at once
 
-from docs import commands, errors, facts, llms_txt, nodes, notebooks, python_api, rest  # noqa: E402
+from docs import (  # noqa: E402
+    commands,
+    errors,
+    facts,
+    formulas,
+    llms_txt,
+    nodes,
+    notebooks,
+    python_api,
+    rest,
+)
 from sphinx.cmd.build import main as sphinx  # noqa: E402
 
 TEXTS = (
@@ -43,7 +53,7 @@ TEXTS = (
 DOWNLOADS = ("tests/bench/cost/building.py",)
 """Source files that a page links to."""
 
-REFERENCE = (commands, python_api, rest, facts, errors)
+REFERENCE = (formulas, commands, python_api, rest, facts, errors)
 
 
 def linked_pages(text: str) -> list[str]:
@@ -85,11 +95,10 @@ def write_sources(folder: Path) -> None:
         (folder / name).write_text(text, "utf-8")
 
 
-def link_generated_pages(index: Path) -> None:
+def link_generated_pages(text: str) -> str:
     """Turn the names of generated pages into links, which would be broken outside the site."""
-    text = index.read_text("utf-8")
     link = r"[\1](../../reference/\2.md)"
-    index.write_text(re.sub(r"\*\*([^*]+)\*\*<!-- (\S+) -->", link, text), "utf-8")
+    return re.sub(r"\*\*([^*]+)\*\*<!-- (\S+) -->", link, text)
 
 
 def build(output: Path, *, run: bool, builder: str = "html") -> int:
@@ -104,10 +113,10 @@ def build(output: Path, *, run: bool, builder: str = "html") -> int:
     shutil.rmtree(sources, ignore_errors=True)
     write_sources(sources)
     notebooks.write(sources / "notebooks", kept=output.with_name("site-notebooks") if run else None)
-    link_generated_pages(sources / "notebooks/reference/README.md")
-    for page in sources.glob("notebooks/reference/*.md"):  # the README is the site's index
-        text = page.read_text("utf-8").replace("](../../README.md", "](../../index.md")
-        page.write_text(text, "utf-8")
+    for page in sources.glob("notebooks/reference/*.md"):
+        text = link_generated_pages(page.read_text("utf-8"))
+        # the README is the site's index
+        page.write_text(text.replace("](../../README.md", "](../../index.md"), "utf-8")
     llms_txt.write(sources, output)
     options = ["-c", str(Path(__file__).parent), "-W", "--keep-going", "-q"]
     return sphinx([*options, "-b", builder, str(sources), str(output)])

@@ -32,12 +32,11 @@ def pages() -> Iterator[tuple[str, str]]:
     public = {name: getattr(vgd_kernel, name) for name in vgd_kernel.__all__}
     for name, found in (public | {cls.__name__: cls for cls in RETURNED}).items():
         parts += [heading(2, "python", name), markdown(found.__doc__ or "")]
-        if isinstance(found, Symbol):
-            owners = [
-                ("msg.payload" if name == "msg" else name, type(found)),
-                *([('col("a")', type(found("a")))] if repr(found) == "col" else []),
-            ]
-            parts += [method(owner, *each) for owner, cls in owners for each in methods(cls)]
+        if name == "col":
+            parts.append("Its methods are listed under [Formula functions](formulas.md).")
+        elif isinstance(found, Symbol):
+            owner = "msg.payload" if name == "msg" else name
+            parts += [method(owner, *each) for each in methods(type(found))]
         elif inspect.isclass(found):
             parts += [method(name, *each) for each in methods(found)]
         else:

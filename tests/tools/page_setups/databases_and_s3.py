@@ -47,6 +47,10 @@ def check(page):
     revenues = [Decimal("0.30"), Decimal(150)]
     assert list(page.stored.output()["revenue"]) == revenues
     assert page.large.output() == [{"id": 3}]
+    assert page.by_city.output() == [{"city": "Bonn", "units": 7}, {"city": "Kiel", "units": 5}]
+    assert list(page.above_three.output()["units"]) == [4, 5]
+    assert page.sales.sql(page.share).output() == [{"share": 1}]
+    assert page.sales.sql(page.share, engine="duckdb").output() == [{"share": 1.5}]
     with psycopg.connect(os.environ["SHOP"]) as shop:
         assert [row[0] for row in shop.execute("SELECT revenue FROM revenue")] == revenues
     with closing(sqlite3.connect("copy.db")) as copy:

@@ -18,6 +18,8 @@ from page_checks import PAGES, assert_same, check_afterward, check_printed, colu
 from postgres_server import PASSWORD, postgres
 from s3_server import KEY_ID, SECRET, S3Server, s3_server
 
+from vgd_kernel import Flow, col, rule
+
 ANALYSIS = (
     "import pandas as pd\norders = pd.read_csv('orders.csv')",
     "totals = orders.groupby('region', as_index=False)['units'].sum()",
@@ -104,6 +106,7 @@ def check(page):
         check_checks,
         check_writing,
         check_running,
+        check_translations,
     ):
         section(page, df)
 
@@ -260,6 +263,23 @@ def check_running(page, df):
     Path("summary.py").write_text(page.script, "utf-8")
     runpy.run_path("summary.py", run_name="__main__")
     assert_same(pd.read_csv("summary.csv"), units_by_region(df))
+
+
+def check_translations(page, df):
+    """Run the steps in the tables that translate pandas and polars."""
+    assert_same(page.sold, units_by_region(df[df.units > 3]).rename(columns={"units": "sold"}))
+    assert page.floats.output()["units"].dtype.kind == "f"
+    text = (PAGES / "recipes.md").read_text("utf-8").partition("\n## Coming from pandas")[2]
+    steps = re.findall(r"`((?:orders\.|flow\.gather)[^`…]+)`", text)
+    assert len(steps) > 30
+    other = page.orders.output().assign(area="North", low=1, high=3).head(1)
+    for number, step in enumerate(steps):
+        flow = Flow("translation")
+        tables = {"orders": flow.read_table("orders.csv"), "other": flow.add(other)}
+        script = Path(f"step_{number}.py")  # pipe reads the source of its function
+        script.write_text(f"step = {step}\n", "utf-8")
+        names = tables | {"flow": flow, "pd": pd, "col": col, "rule": rule}
+        assert runpy.run_path(str(script), names)["step"].output() is not None
 
 
 def units_by_region(df):

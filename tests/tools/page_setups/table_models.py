@@ -3,11 +3,6 @@ from pathlib import Path
 PAGE = Path(__file__).parents[3] / "notebooks/reference/table-models.md"
 
 CHECKS = """
-assert totals.output() == [{"city": "Bonn", "units": 7}, {"city": "Kiel", "units": 5}]
-assert list(large.output()["units"]) == [4, 5]
-assert stored.output() == [{"n": 3}]
-assert sales.sql(share).output() == [{"share": 1}]
-assert sales.sql(share, engine="duckdb").output() == [{"share": 1.5}]
 shown = scored.output().round(2).to_csv(index=False, lineterminator="\\n")
 assert shown in page, shown
 assert list(churn.output()["will_leave"]) == [1, 0, 1, 0]

@@ -64,7 +64,7 @@ def test_an_example_prints_what_the_help_shows(name, capsys, caplog):
 
 
 def test_the_differences_that_the_manual_lists_have_examples():
-    manual = (ROOT / "notebooks/reference/tables.md").read_text("utf-8")
+    manual = (ROOT / "notebooks/reference/formulas.md").read_text("utf-8")
     table = manual.partition("These differ from polars")[2].split("\n\n")[1]
     first_cells = " ".join(row.split("|")[1] for row in table.splitlines())
     listed = set(re.findall(r"`([\w.]+)", first_cells)) & METHODS.keys()
