@@ -4,6 +4,8 @@
  * A document always runs from left to right, so the engine's order of inputs, the kernel's placing
  * of new nodes and exported flows need no direction. `vgd_kernel/toolkit/convert/picture_layout.py`
  * converts in the same way.
+ *
+ * Node-RED reads the same positions. A notebook stores a downward flow's direction beside them.
  */
 
 import { isObject, type Entry, type Json } from './entry.js';

@@ -9,6 +9,8 @@ The messages of an event are merged if the entry asks for waiting, or if a branc
 code. Otherwise the branches only share the step, and it runs for each distinct message.
 
 Nothing polls, and no task waits. The run calls the step whenever some work has ended.
+
+Steps that combine tables tell them apart by their senders instead, with a matcher of their own.
 """
 
 from collections import OrderedDict

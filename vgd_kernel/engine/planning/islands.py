@@ -4,6 +4,9 @@ A tab is an *island* if it has a community node, or a node whose result may diff
 (`toolkit.js.fast_path`). So is every tab that shares links, connections or the global context with
 one. Node-RED's own code runs the core nodes of an island. A node stays in Python if Node-RED lacks
 it, or lacks something that the run promises for it (`Guarantees`).
+
+The runtime is a Node.js process, and is used only if it is installed. All built-in nodes of a
+sandboxed flow stay in Python.
 """
 
 import re

@@ -2,6 +2,11 @@
 
 `partial_flow` builds it for every planner. The simplest planner is here too: `part_of` runs one
 node, everything after it, or everything up to it.
+
+The other planners are `notebook.updates` after an edit, `notebook.upstream_steps` for ``output()``,
+and the retry of a job's run. They share the graph index (`wiring`), the effect of a node
+(`toolkit.runtime.repetition`) and the definition of an edit (`staleness`). In the partial flow, a
+hidden *stand in* node replaces a finished one.
 """
 
 from collections.abc import Container, Iterable, Mapping

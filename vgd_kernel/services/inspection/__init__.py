@@ -3,6 +3,9 @@
 A request is called a *question* (`questions`), and `inspection` assembles those of one flow.
 `recorder` taps the ports of a run, `retention` holds what each node received and sent, and
 `node_data` serves the data panel from it.
+
+``flow.output()`` reads the same copies. They share their arrays with the table steps and their
+cache, until user code gets them (`toolkit.values.sealed_memory`).
 """
 
 from typing import TYPE_CHECKING

@@ -3,6 +3,9 @@
 Cells travel as text, because JSON would round big integers and decimals and drop time zones. A
 missing value is a list with its name, such as ``["NaN"]``, so it differs from the text "NaN".
 Columns are addressed by position, because their names can repeat.
+
+Sums and the edges of bars travel under a key that `vgd_server.viewers` removes, because a masked
+cell could be derived from them.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 A node gets its `DatasetRecorder` from `append_log.recorder_of`, and calls it after each read, and
 after each committed write. Only the processes of a run import this module.
+
+Sandboxed code sends its lines to its parent, and a worker sends the file back.
 """
 
 import json

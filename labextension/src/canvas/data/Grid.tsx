@@ -1,4 +1,12 @@
-/** A virtualized table that renders and fetches only the visible rows and columns. */
+/**
+ * A virtualized table that renders and fetches only the visible rows and columns.
+ *
+ * It asks `services/inspection/table_view` for the cells and profiles in view. No library fits: AG
+ * Grid has range selection and the clipboard only in its commercial edition, and react-data-grid 7
+ * has no ranges and needs React 19, while JupyterLab shares React 18. Glide Data Grid and Lumino's
+ * DataGrid paint on a canvas, which rules out components as profiles and the browser's own text,
+ * themes and focus. TanStack Table renders nothing.
+ */
 
 import {
   useEffect,

@@ -3,6 +3,10 @@
  *
  * It is only a place: the canvas of the active document renders into it. It is open for a notebook
  * with a docked canvas, unless the user has chosen otherwise for that document.
+ *
+ * It is in the shell's `down` area, where it never becomes the active tab, so menus and new
+ * documents stay with the notebook. One editor at a time renders its data panel or a form's preview
+ * there, through a React portal.
  */
 
 import type { ILabShell } from '@jupyterlab/application';

@@ -8,6 +8,8 @@ message is handled or dead-lettered as long as that disk exists. Where a limit f
 loss is counted, logged and alerted. Sparse messages that the receiver acknowledges promptly are
 never written, and their source is acknowledged after that.
 
+The receiver acknowledges a message after a checkpoint (`engine.state.acknowledgements`).
+
 - `exchange`: the one port of a process. `run_wires`: joins a run to it.
 - `outlet` and `inlet`: the two ends of a wire as pure state machines, driven by `lane` and
   `receiver`.

@@ -2,6 +2,7 @@
 
 `window` decides which records are new, and computes the next watermark. `load` connects a running
 source with its job, which stores the watermarks (`vgd_kernel.toolkit.runtime.watermarks`).
+A run's proposal is discarded if the watermark was reset meanwhile.
 `column_changes` describes how a source's columns have changed.
 
 A step that stores increments by key can also remove the rows that were deleted. `deleted_rows` has

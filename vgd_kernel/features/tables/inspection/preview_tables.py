@@ -1,4 +1,7 @@
-"""Lets the data panel's grid read the tables of a form's preview."""
+"""Lets the data panel's grid read the tables of a form's preview.
+
+The form sends the grid's ``data.*`` requests as ``table.data``.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,10 @@
 
 Each node generates its own lines (`WritesPandas`). They depend on the column types, so the export
 reads the tables and runs the steps, but writes no files.
+
+A node also brings the source of the helpers that its lines call, and `script_layout` arranges them.
+A helper is never left out because of today's column types, since tomorrow's file may have others. A
+branch for an aggregate that the script does not name is replaced by a guard that raises an error.
 """
 
 import builtins

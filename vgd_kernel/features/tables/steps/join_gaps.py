@@ -6,6 +6,8 @@ record, so steps need to declare nothing. Gaps in a column of one table are norm
 without orders has no amounts. Only a sum of values that are calculated from both tables warns.
 
 The record travels outside the table and the message; see `gap_notes`. Without one, nothing is done.
+
+A polars query repeats its steps with pandas if a sum may be affected.
 """
 
 from __future__ import annotations
