@@ -50,12 +50,12 @@ coverage: $(STAMPS)/install ## report which lines of Python the unit tests run (
 	$(BIN)/coverage combine --quiet && $(BIN)/coverage report && $(BIN)/coverage html && exit $$code
 
 check: $(STAMPS)/install ## run the linters, type checks and import rules
-	@$(MAKE) --no-print-directory --keep-going --output-sync=target $(TYPE_CHECKS) check-python check-web
+	@$(MAKE) --no-print-directory --keep-going --output-sync=target check-types check-python check-web
 
-TYPE_CHECKS := check-linux check-win32 check-darwin
-.PHONY : $(TYPE_CHECKS) check-python check-web
-$(TYPE_CHECKS): check-%:
-	$(BIN)/mypy --platform $* --cache-dir .mypy_cache/$*
+.PHONY : check-types check-python check-web
+# tests/arch/test_types.py has the other platforms
+check-types:
+	$(BIN)/mypy --platform linux --cache-dir .mypy_cache/linux
 
 check-python:
 	$(BIN)/ruff check . && $(BIN)/ruff format --check .

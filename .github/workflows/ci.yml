@@ -1,7 +1,8 @@
 # Every change is tested (`make test`, `make check` and `make test-integration`) and built.
 # A tag vVERSION also publishes what was built;
 # CONTRIBUTING.md lists the settings that this needs.
-# `make test-long` runs every night, and for a tag with all seeds of the ledger.
+# The corner cases take turns by commit. `make test-long` runs them all, every night,
+# and for a tag with all seeds of the ledger.
 name: CI
 
 on:
@@ -94,7 +95,7 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: make test-long
         env:
-          ROTATION_DAY: ${{ github.ref_type == 'tag' && 'all' || '' }}
+          ROTATION: ${{ github.ref_type == 'tag' && 'all' || '' }}
 
   platforms:
     name: Main job on ${{ matrix.os }}

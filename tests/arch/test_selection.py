@@ -2,6 +2,7 @@
 
 import argparse
 import subprocess
+from collections import Counter
 from pathlib import Path
 
 import changed_tests
@@ -53,14 +54,19 @@ def test_a_change_selects_its_feature_and_those_that_require_it(files, change, e
     assert names(changed_tests.select(files, [Path(change)])) == expected
 
 
-def test_committed_moved_edited_and_new_files_count_as_changed(files):
-    def git(*arguments):
-        settings = ("-c", "user.name=a", "-c", "user.email=a@b", "-c", "commit.gpgsign=false")
-        subprocess.run(["git", *settings, *arguments], check=True)
+def git(*arguments):
+    settings = ("-c", "user.name=a", "-c", "user.email=a@b", "-c", "commit.gpgsign=false")
+    subprocess.run(["git", *settings, *arguments], check=True)
 
+
+def commit_all():
     git("init")
     git("add", ".")
     git("commit", "-m", "first")
+
+
+def test_committed_moved_edited_and_new_files_count_as_changed(files):
+    commit_all()
     assert changed_tests.changed_files("HEAD") == []
 
     git("mv", "tests/integration/test_load.py", "moved.py")
@@ -86,6 +92,12 @@ def test_stored_durations_balance_parts_and_shares(files, monkeypatch):
     assert parts(Share(2, 2)) == ["rules backup hub sql load", "page"]
 
 
+def test_a_new_file_with_real_processes_is_estimated_like_its_neighbors(files):
+    seconds = Counter({Path("tests/integration/test_load.py"): 40})
+    assert durations.estimate_s(Path("tests/integration/test_reload.py"), seconds) == 40
+    assert durations.estimate_s(Path("tests/features/sql/test_sql.py"), seconds) < 1
+
+
 @pytest.mark.parametrize("text", ["0/4", "5/4", "2", "a/b"])
 def test_an_impossible_share_is_refused(text):
     with pytest.raises(argparse.ArgumentTypeError, match="not a share"):
@@ -94,7 +106,7 @@ def test_an_impossible_share_is_refused(text):
 
 def on_each_day(monkeypatch, choose):
     for day in range(5):
-        monkeypatch.setenv("ROTATION_DAY", str(day))
+        monkeypatch.setenv("ROTATION", str(day))
         yield set(choose())
 
 
@@ -103,8 +115,28 @@ def test_five_days_cover_all_cases_and_no_day_is_empty(count, most, monkeypatch)
     days = list(on_each_day(monkeypatch, lambda: rotation.todays(range(count))))
     assert all(1 <= len(cases) <= most for cases in days)
     assert set.union(*days) == set(range(count))
-    monkeypatch.setenv("ROTATION_DAY", "all")
+    monkeypatch.setenv("ROTATION", "all")
     assert rotation.todays(range(count)) == range(count)
+
+
+@pytest.mark.parametrize("count", [1, 4, 12])
+def test_each_case_of_a_file_is_due_in_exactly_one_turn(count, monkeypatch):
+    turns = list(on_each_day(monkeypatch, lambda: rotation.due("test_a.py", range(count))))
+    assert sorted(case for cases in turns for case in cases) == list(range(count))
+    monkeypatch.setenv("ROTATION", "all")
+    assert rotation.due("test_a.py", range(count)) == range(count)
+
+
+def test_the_commit_chooses_the_turn_unless_the_variable_does(files, monkeypatch, capsys):
+    commit_all()
+    commit = int(subprocess.check_output(["git", "rev-parse", "HEAD"]), 16)
+    for variable, turn in [("", commit % 5), ("all", "all")]:
+        monkeypatch.setenv("ROTATION", variable)
+        rotation.announce("corner", rotation.of_commit())
+        assert f"ROTATION={turn}." in capsys.readouterr().out
+    monkeypatch.setenv("ROTATION", "5")
+    with pytest.raises(SystemExit, match="neither a number from 0 to 4"):
+        rotation.announce("corner", 0)
 
 
 def test_five_days_cover_all_seeds_and_each_repeats_those_that_failed(monkeypatch):

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import programs
 import pytest
+import rotation
 import tiers
 from _pytest.logging import catching_logs
 
@@ -72,15 +73,18 @@ UNIT = {
     "another_than_declared": "failed",
     "declared_but_not_everywhere": "failed",
 }
+ROTATING = {
+    "exhaustive": "passed",
+    "exhaustive_undeclared": "failed",
+    "generated": "passed",
+    "generated_undeclared": "failed",
+}
 INTEGRATION = {
     "integration": "passed",
     "expected_skip": "skipped",
     "unexpected_skip": "failed",
     "missing_program": "failed",
-    "exhaustive": "passed",
-    "exhaustive_undeclared": "failed",
-    "generated": "passed",
-    "generated_undeclared": "failed",
+    **ROTATING,
 }
 
 
@@ -103,7 +107,7 @@ def run_pytest(folder, tests, *options):
     [
         (["--tier=unit"], UNIT, "This unit test started python."),
         (["--tier=integration"], INTEGRATION, "sudo apt-get install its-deb"),
-        (["--tier=long"], {"long": "passed"}, "1 passed"),
+        (["--tier=long"], ROTATING | {"long": "passed"}, "3 passed"),
         ([], UNIT | INTEGRATION, "1 deselected"),
     ],
     ids=["unit", "integration", "long", "default"],
@@ -116,10 +120,11 @@ def test_a_tier_selects_its_tests_and_enforces_its_rules(options, expected, mess
 
 @pytest.mark.exhaustive
 def test_rotation_leaves_out_only_generated_and_corner_cases(tmp_path, monkeypatch):
-    monkeypatch.setenv("ROTATION_DAY", "2")
+    monkeypatch.setenv("ROTATION", "2")
     rows, _ = run_pytest(tmp_path, TESTS, "--rotate")
     left_out = (UNIT | INTEGRATION).keys() - {name.partition("::test_")[2] for name, *_ in rows}
-    assert left_out == {"exhaustive", "exhaustive_undeclared", "generated_undeclared"}
+    assert left_out == ROTATING.keys() - rotation.due("test_all.py", list(ROTATING))
+    assert len(left_out) >= 3
 
 
 @pytest.mark.exhaustive

@@ -33,8 +33,12 @@ def uses_broker(case: Case) -> bool:
 
 
 @cache
-def verdicts(folder: Path, *, with_broker: bool) -> dict[str, Verdict]:
-    cases = [case for case in load_cases(folder) if uses_broker(case) == with_broker]
+def verdicts(session: pytest.Session, folder: Path, *, with_broker: bool) -> dict[str, Verdict]:
+    """Play those cases of a folder that the run has selected."""
+    test = test_the_engine_sends_what_node_red_sent
+    names = {item.callspec.params["name"] for item in session.items if item.obj is test}
+    cases = [case for case in load_cases(folder) if case["name"] in names]
+    cases = [case for case in cases if uses_broker(case) == with_broker]
     results = run_cases(cases, built_only=False, raw=None, together=32)
     return {item.name: item for item in results}
 
@@ -51,8 +55,8 @@ def parameters() -> Iterator[object]:
 
 
 @pytest.mark.parametrize(("folder", "name", "with_broker"), list(parameters()))
-def test_the_engine_sends_what_node_red_sent(folder: Path, name: str, with_broker: bool) -> None:
-    verdict = verdicts(folder, with_broker=with_broker)[name]
+def test_the_engine_sends_what_node_red_sent(folder, name, with_broker, request) -> None:
+    verdict = verdicts(request.session, folder, with_broker=with_broker)[name]
     assert verdict.outcome == "passed", verdict.why
 
 

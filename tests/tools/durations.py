@@ -9,12 +9,15 @@ This stores the last whole run of each tier in ``tests/durations``. It reads wha
 import sys
 from collections import Counter
 from pathlib import Path
+from statistics import median
+
+from tiers import INTEGRATION_FOLDERS
 
 ARTIFACTS = Path("tests/artifacts")
 STORED = Path("tests/durations")
 
 BYTES_PER_S = 10_000
-"""A file without a stored duration is new or quick, and is estimated from its size."""
+"""A file without a stored duration is new or quick."""
 
 
 def read(table: Path) -> Counter[Path]:
@@ -34,7 +37,16 @@ def stored(tier: str) -> Counter[Path]:
 
 
 def estimate_s(file: Path, seconds: Counter[Path]) -> float:
-    return seconds[file] or file.stat().st_size / BYTES_PER_S
+    """Return a file's stored seconds, or else go by its size.
+
+    Size says nothing about tests that start servers and browsers: those go by their neighbors.
+    """
+    if file in seconds:
+        return seconds[file]
+    neighbors_s = [each_s for other, each_s in seconds.items() if other.parent == file.parent]
+    if neighbors_s and file.parent.as_posix() in INTEGRATION_FOLDERS:
+        return median(neighbors_s)
+    return file.stat().st_size / BYTES_PER_S
 
 
 def store(folder: Path) -> None:

@@ -7,7 +7,8 @@
     python tests/tools/run_tests.py unit --coverage                   # for `make coverage`
 
 With other arguments it is one plain pytest. If those name files or folders, all tests in them run,
-except that the long tests run only with ``long``.
+except that the long tests run only with ``long``. Without any, the corner cases take turns; see
+`rotation`.
 
 Browser tests wait for pages and kernels, and cluster tests for processes, so two cores have room
 for more than two parts. The longest parts start first, so that no core is left idle at the end.
@@ -102,7 +103,7 @@ GROUPS = {
         **dict.fromkeys(ALONE, 1),
     },
 }
-"""For each tier, paths with their number of parts. Without stored durations, they start in order.
+"""For each tier, paths with their number of parts.
 
 A file belongs to the most specific path that it is below, so a new folder needs no entry.
 """
@@ -202,16 +203,20 @@ def files_by_part(tier: str, files: Sequence[Path], share: Share = WHOLE) -> dic
         for name, count in GROUPS[tier].items()
         for number, run in enumerate(split(groups[name], count, seconds), 1)
     }
+    parts_s = {
+        title: sum(durations.estimate_s(file, seconds) for file in run)
+        for title, run in parts.items()
+    }
 
     def start_order(title: str) -> tuple[bool, bool, float]:
-        return title != FIRST, title in ALONE, -sum(seconds[file] for file in parts[title])
+        return title != FIRST, title in ALONE, -parts_s[title]
 
     shares: list[dict[str, list[Path]]] = [{} for _ in range(share.total)]
     loads_s = [0.0] * share.total
     for title in sorted(parts, key=start_order):
         lightest = loads_s.index(min(loads_s))
         shares[lightest][title] = parts[title]
-        loads_s[lightest] += sum(durations.estimate_s(file, seconds) for file in parts[title])
+        loads_s[lightest] += parts_s[title]
     return shares[share.number - 1]
 
 
@@ -230,6 +235,7 @@ def parts_of(
             "--continue-on-collection-errors",
             f"--tier={tier}",
             f"--results={results}",
+            "--rotate",
         )
         parts.append(Part(title, [*pytest, *options, *map(str, paths)], results))
     return parts
@@ -386,7 +392,9 @@ def main() -> int:
         parser.error("--share and --changed-since cannot be combined with arguments for pytest")
     signal.signal(signal.SIGTERM, end)
     if options.tier == "long":
-        rotation.announce()
+        rotation.announce("random", rotation.of_day())
+    elif options.tier == "integration" and not arguments:
+        rotation.announce("corner", rotation.of_commit())
     pytest = COVERED_PYTEST if options.coverage else PYTEST
     if arguments:
         return run_pytest(options.tier, pytest, arguments)

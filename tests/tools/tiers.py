@@ -7,6 +7,7 @@ or start a program that their ``starts`` mark does not name.
 
 Generated cases (Hypothesis) and tables of corner cases (marked ``exhaustive``) are in the
 integration tier only to keep the first one quick, so the rules of unit tests still hold for them.
+They *rotate*: a run of that tier has a fifth of them, and the long tier has them all.
 """
 
 import ast
@@ -17,6 +18,7 @@ import re
 import shutil
 import sys
 import uuid
+from collections import defaultdict
 from pathlib import Path
 
 import dialing
@@ -26,6 +28,9 @@ import rotation
 
 TIERS = ("unit", "integration", "long")
 INTEGRATION_FOLDERS = ("tests/e2e", "tests/install", "tests/integration")
+
+UNROTATED_FOLDERS = ("tests/arch/", "tests/formats/")
+"""Each of their cases is the only guard of a rule, or of something that users have stored."""
 
 UNRESTRICTED_MARKS = ("integration", "long", "needs")
 """A test with one of these marks is exempt from the rules of unit tests."""
@@ -111,6 +116,12 @@ def has_many_cases(item):
     return is_generated or bool(item.get_closest_marker("exhaustive"))
 
 
+def rotates(item):
+    """Return whether a run of the integration tier may leave a test to other turns."""
+    is_always_due = item.nodeid.startswith(UNROTATED_FOLDERS) or item.get_closest_marker("defaults")
+    return tier_of(item) == "integration" and has_many_cases(item) and not is_always_due
+
+
 def has_unit_rules(item):
     """Return whether a test must pass on any machine."""
     is_marked = any(mark.name in UNRESTRICTED_MARKS for mark in item.iter_markers())
@@ -159,7 +170,7 @@ def _arguments(item, mark):
 def pytest_addoption(parser):
     parser.addoption("--tier", choices=TIERS, help="run only the tests of this tier")
     parser.addoption(
-        "--rotate", action="store_true", help="run today's fifth of the generated and corner cases"
+        "--rotate", action="store_true", help="run only a fifth of the generated and corner cases"
     )
     parser.addoption("--results", type=Path, help="append a line of JSON for each test to a file")
 
@@ -176,9 +187,14 @@ def pytest_collection_modifyitems(config, items):
     has_long = re.search(r"\blong\b", config.getoption("markexpr"))
     tiers = [tier] if (tier := config.getoption("tier")) else TIERS if has_long else TIERS[:2]
     deselected = {item for item in items if tier_of(item) not in tiers}
-    if config.getoption("rotate"):
-        cases = [item for item in items if has_many_cases(item)]
-        deselected |= set(cases) - set(rotation.todays(cases))
+    rotating = defaultdict(list)
+    for item in filter(rotates, items):
+        rotating[item.nodeid.partition("::")[0]].append(item)
+    for file, cases in rotating.items():
+        if tier == "long":
+            deselected -= set(cases)
+        elif config.getoption("rotate"):
+            deselected |= set(cases) - set(rotation.due(file, cases))
     config.hook.pytest_deselected(items=list(deselected))
     items[:] = [item for item in items if item not in deselected]
 
