@@ -128,6 +128,19 @@ def test_rotation_leaves_out_only_generated_and_corner_cases(tmp_path, monkeypat
 
 
 @pytest.mark.exhaustive
+def test_the_first_test_of_a_file_of_corner_cases_runs_in_every_turn(tmp_path, monkeypatch):
+    monkeypatch.setenv("ROTATION", "2")
+    tests = """
+import pytest
+pytestmark = pytest.mark.exhaustive
+@pytest.mark.parametrize("number", range(6))
+def test_it(number): pass
+"""
+    rows, _ = run_pytest(tmp_path, tests, "--rotate")
+    assert (rows[0][0], len(rows)) == ("test_all.py::test_it[0]", 2)
+
+
+@pytest.mark.exhaustive
 def test_a_failure_is_logged_with_its_phase_and_message(tmp_path):
     tests = """
 import pytest

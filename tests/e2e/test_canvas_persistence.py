@@ -93,9 +93,7 @@ def bring_to_life(editor: Locator) -> None:
     expect(editor.get_by_test_id("tool-run")).to_be_visible()
 
 
-@pytest.mark.long(
-    "e2e/test_reopening.py", "e2e/test_cell_hosting.py", "notebook/test_drawn_kernels.py"
-)
+@pytest.mark.long("e2e/test_reopening.py", "notebook/test_drawn_kernels.py")
 def test_what_was_drawn_is_there_the_next_day_and_a_job_uses_it(lab: Lab, page: Page) -> None:
     name = write_notebook(lab, "orders.ipynb", DRAWN, USED)
 

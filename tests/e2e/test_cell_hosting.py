@@ -24,6 +24,7 @@ NO_FORM = """document.addEventListener(
 """Makes JupyterLab a front end without our extension, for one request: the page is shared."""
 
 
+@pytest.mark.long("e2e/test_document.py", "integration/test_hosting_canvas.py")
 def test_a_cell_s_canvas_deploys_and_schedules_as_a_document_s_does(lab: Lab, page: Page) -> None:
     editor = open_canvas(page, lab, write_notebook(lab, "plant.ipynb", PLANT), "out")
     state = editor.get_by_test_id("run-state")

@@ -75,6 +75,7 @@ flow.gather(north, south).debug(name="out")
 flow"""
 
 
+@pytest.mark.exhaustive
 def test_waiting_and_retries_are_written_as_code(lab: Lab, page: Page) -> None:
     editor = open_canvas(page, lab, write_notebook(lab, "waiting.ipynb", TWO_LOADS), "out")
     find = editor.get_by_test_id

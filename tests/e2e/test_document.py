@@ -133,6 +133,7 @@ def test_two_people_edit_one_flow_live(lab: Lab, page: Page, other_page: Page) -
     assert saved(lab, name)["al"] == FLOW[3]
 
 
+@pytest.mark.exhaustive
 def test_a_file_that_is_no_flow_is_shown_as_such_and_never_overwritten(
     lab: Lab, page: Page
 ) -> None:

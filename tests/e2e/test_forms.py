@@ -223,6 +223,7 @@ def test_a_flow_goes_out_as_python_and_comes_in_from_a_snippet(lab: Lab, page: P
     expect(output(page, 2)).to_have_text("10 10")
 
 
+@pytest.mark.long
 def test_the_document_has_code_editors_and_secrets(lab: Lab, page: Page) -> None:
     flow = [
         {"id": "t", "type": "tab", "label": "Main"},

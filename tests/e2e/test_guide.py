@@ -71,6 +71,7 @@ def test_the_launcher_copies_the_guide_and_keeps_the_user_s_edits(plain_lab, pag
     expect(page.get_by_role("heading", name="Changing paths")).to_be_in_viewport()
 
 
+@pytest.mark.long("install/test_binder.py")
 def test_binder_s_workspace_opens_the_first_notebook(plain_lab, page):
     shutil.copytree(NOTEBOOKS, plain_lab.root / "notebooks")
     workspace = NOTEBOOKS.parent / "binder/workspace.json"

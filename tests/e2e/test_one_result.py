@@ -26,7 +26,7 @@ from waiting import wait_until
 from vgd_kernel.services.client import Client
 
 pytestmark = [
-    pytest.mark.long("e2e/test_cell_hosting.py", "notebook/test_drawn_kernels.py"),
+    pytest.mark.long("notebook/test_drawn_kernels.py"),
     pytest.mark.e2e,
     pytest.mark.timeout(600),
 ]

@@ -54,6 +54,7 @@ def test_a_form_with_several_files_and_a_checkbox_works_behind_nginx(page, tmp_p
         expect(page.get_by_role("cell")).to_have_text(["bolt", "2", "pin", "3"])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("changes", "cause"),
     [

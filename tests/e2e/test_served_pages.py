@@ -331,6 +331,7 @@ def test_a_technician_answers_on_a_phone_after_a_restart(server, phone, page):
     expect(page.get_by_role("heading", level=2)).to_have_text("Order a new seal for P-9?")
 
 
+@pytest.mark.exhaustive
 def test_a_hub_records_who_answered(hub, page):
     with closing(Person(hub, "ada")) as ada, ada.space() as owner:
         deploy_repairs(owner)

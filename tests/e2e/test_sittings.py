@@ -64,7 +64,7 @@ def sit(page, lab):
     return is_whole
 
 
-@pytest.mark.parametrize("has_rtc", [False, True])
+@pytest.mark.parametrize("has_rtc", [False, pytest.param(True, marks=pytest.mark.exhaustive)])
 def test_a_notebook_keeps_its_code_over_four_sittings(installed, page, has_rtc):
     if not has_rtc:
         del installed.environment["RTC"]
@@ -112,6 +112,7 @@ def schedule_new_notebook(page, lab, table):
     return next(job["target"] for job in lab.fetch("vgd/api/jobs")["jobs"] if job["name"] == table)
 
 
+@pytest.mark.long("integration/test_schedule_again.py", "e2e/test_renamed_flow.py")
 def test_a_renamed_notebook_keeps_its_job_beside_a_new_one(plain_lab, page):
     lab = plain_lab
     (lab.root / "visits.csv").write_text("gate,visitors\nnorth,120\nsouth,85\n")

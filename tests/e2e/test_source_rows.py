@@ -121,6 +121,7 @@ def test_three_faults_are_each_found_in_three_clicks(lab: Lab, page: Page) -> No
     picture(page, "rows-changes")
 
 
+@pytest.mark.exhaustive
 def test_no_label_of_a_join_covers_its_traced_rows(lab: Lab, page: Page) -> None:
     for name, text in FILES.items():
         (lab.root / name).write_text(text, "utf-8")

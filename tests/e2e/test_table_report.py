@@ -173,6 +173,7 @@ def build_report(user: User, name: str) -> tuple[Locator, Locator]:
     return grouped, user.add_next("report")
 
 
+@pytest.mark.long("e2e/test_guided_report.py", "e2e/test_jobs.py")
 def test_a_csv_becomes_a_scheduled_report_whose_failure_is_fixed(lab: Lab, page: Page) -> None:
     sales, file = lab.root / "shops/umsatz.csv", lab.root / "shops/umsatz.flow.json"
     file.parent.mkdir()

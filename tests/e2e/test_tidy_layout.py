@@ -102,6 +102,7 @@ HOLD_COMMIT = """() => {
 """Delays the commit of the next edit, as a slow connection does. Returns what releases it."""
 
 
+@pytest.mark.long("e2e/test_workbench_layout.py", "web/model/layout.test.ts")
 def test_twelve_nodes_fit_the_dock_and_it_is_remembered(lab: Lab, page: Page) -> None:
     for name, text in FILES.items():
         (lab.root / name).write_text(text, "utf-8")

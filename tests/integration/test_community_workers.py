@@ -136,6 +136,7 @@ def test_a_served_flows_file_uses_the_packages_of_its_folder(tmp_path):
         assert (last["id"], last["version"]) == ("shout/shout", "1.0.0")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.asyncio
 async def test_every_command_knows_the_packages_beside_a_flow(tmp_path):
     write_package(tmp_path / "home", "beside")
@@ -165,6 +166,7 @@ RENEWS = """module.exports = RED => RED.nodes.registerType('renews', function (c
 }, { credentials: { token: { type: 'password' } } });"""
 
 
+@pytest.mark.exhaustive
 def test_a_served_project_installs_packages_and_keeps_renewed_tokens(tmp_path, npm_registry):
     npm_registry.publish("denied", node="denied")
     place = {"z": "t", "x": 1, "y": 1}

@@ -23,6 +23,7 @@ pytestmark = [
     pytest.mark.needs("mosquitto", "postgresql"),
     pytest.mark.usefixtures("no_leak"),
     pytest.mark.timeout(900),
+    pytest.mark.exhaustive,
 ]
 
 logger = logging.getLogger(__name__)

@@ -43,6 +43,7 @@ def test_texts_are_classified():
     assert answers == ["animal", "vehicle"]
 
 
+@pytest.mark.exhaustive
 def test_a_table_is_labeled_although_one_row_exceeds_the_context():
     categories = [{"name": "animal"}, {"name": "vehicle"}]
     texts = ["A dog barks.", "word " * CONTEXT_TOKENS, "A truck drives."]
@@ -60,6 +61,7 @@ def get_temperature(city: str):
     return f"{len(city) * 3 + 1} degrees"
 
 
+@pytest.mark.exhaustive
 def test_a_prompt_over_the_context_and_an_image_are_named():
     with (flow := ModelFlow(llama_url(), model=MODEL)).run():
         assert flow.ask("word " * CONTEXT_TOKENS)["error"]["code"] == "context"

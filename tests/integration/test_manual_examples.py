@@ -5,6 +5,7 @@ from docs import notebooks
 from manual_examples import has_examples, run_examples
 
 
+@pytest.mark.exhaustive
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize(
     "page", list(filter(has_examples, notebooks.topics())), ids=lambda page: page.stem

@@ -10,7 +10,7 @@ from kernels import kernel_manager
 
 from vgd_kernel.system import thread_directory
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 SETUP = f"""
 import sys

@@ -8,7 +8,7 @@ from waiting import wait_until
 
 from vgd_kernel.services.client import Client
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 DEPLOY = """
 import vgd_kernel as vgd

@@ -22,7 +22,7 @@ from vgd_kernel.notebook import server
 from vgd_kernel.notebook.cells import page, rerun, session
 from vgd_kernel.notebook.drawn import store
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 
 def cell(name, limit=10, *, variable="flow", source="orders.csv", target="large.csv"):

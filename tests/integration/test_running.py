@@ -86,6 +86,7 @@ vgd.result("sum", n + 1)"""
     )
 
 
+@pytest.mark.exhaustive
 async def test_an_expected_error_is_kept_with_the_widgets_and_another_one_is_named(
     tmp_path: Path,
 ) -> None:
@@ -120,6 +121,7 @@ async def test_an_expected_error_is_kept_with_the_widgets_and_another_one_is_nam
     assert errors == ["ZeroDivisionError", "TypeError"]
 
 
+@pytest.mark.exhaustive
 async def test_a_kernel_that_does_not_start_in_time_says_what_to_set(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -173,6 +175,7 @@ async def test_a_nonzero_exit_fails_a_notebook_at_its_cell(tmp_path, call, error
     assert not (tmp_path / "after").exists()
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("call", ["exit()", slower("quit(0)"), slower("sys.exit(False)")])
 async def test_a_clean_exit_skips_the_rest_of_a_notebook(tmp_path, call):
     cells = "import sys", f"{call}\nopen('after', 'w')", "open('after', 'w')"
@@ -190,6 +193,7 @@ run = flow.run()"""
         await run(write(tmp_path / "a.ipynb", source, "exit()"))
 
 
+@pytest.mark.exhaustive
 async def test_a_cell_that_is_no_python_is_named_with_its_line(tmp_path: Path) -> None:
     path = write(tmp_path / "report.ipynb", "n = 1", "n = 2\ndef f(:")
     with pytest.raises(
@@ -198,6 +202,7 @@ async def test_a_cell_that_is_no_python_is_named_with_its_line(tmp_path: Path) -
         await run(path, {})
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("kernel", "text"),
     [("fortran77", "requires the kernel 'fortran77'.*python3"), ("", r"no kernelspec.*python3")],

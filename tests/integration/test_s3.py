@@ -59,6 +59,7 @@ def test_partitions_are_replaced_kept_and_appended_as_in_a_local_folder(s3, sale
     assert s3.files().exists("lake/sales-old/shop=east/part-0.parquet")
 
 
+@pytest.mark.exhaustive
 def test_a_connection_that_is_collected_in_a_flow_s_loop_is_closed_in_its_own(s3):
     storage = {"endpoint_url": s3.endpoint, "key": KEY_ID, "secret": SECRET}
     systems = [file_system("s3://lake", "s3", Options(storage=storage))[0]]
@@ -91,6 +92,7 @@ def test_a_report_goes_to_the_bucket(s3, sales):
     assert [path.name for path in Path().glob("[!.]*")] == ["sales.parquet"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "step",
     [
@@ -108,6 +110,7 @@ def test_only_a_refused_anonymous_request_names_own_keys(s3, sales, step):
         step(sales(), **s3.arguments | {"s3_secret": "a-wrong-secret"}).output()
 
 
+@pytest.mark.exhaustive
 @pytest.mark.needs("postgresql")
 def test_the_nightly_copy_of_the_manual_equals_its_source_after_each_of_ten_days(
     s3,

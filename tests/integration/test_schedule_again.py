@@ -22,7 +22,7 @@ from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.services.client import Client
 from vgd_kernel.settings import read_settings
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 
 @pytest.fixture(scope="module")

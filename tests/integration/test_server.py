@@ -224,6 +224,7 @@ def test_a_server_killed_with_9_loses_nothing_and_finds_its_flow_running(tmp_pat
     assert not any(is_alive(pid) for pid in workers), "a clean stop ends the own workers"
 
 
+@pytest.mark.exhaustive
 def test_the_server_of_this_process_is_found_by_its_process_id(tmp_path, monkeypatch):
     monkeypatch.setenv("JUPYTER_RUNTIME_DIR", str(tmp_path))
     info = {"pid": os.getppid(), "url": "http://127.0.0.1:1/base", "token": "secret"}

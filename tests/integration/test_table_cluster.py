@@ -179,6 +179,7 @@ async def test_a_deployment_uses_its_cluster(tmp_path, monkeypatch):
         await platform.stop()
 
 
+@pytest.mark.exhaustive
 def test_a_query_without_a_worker_says_so_until_one_joins(tmp_path, monkeypatch):
     # the cached services of this process have other settings
     monkeypatch.setattr("vgd_kernel.app.runtime_services", runtime_services.__wrapped__)

@@ -360,6 +360,7 @@ def test_every_path_gives_the_recorded_answers(path, tmp_path, caplog):
     asyncio.run(path(SEEDS, json.loads(RECORDED.read_text("utf-8")), tmp_path, caplog))
 
 
+@pytest.mark.exhaustive
 @pytest.mark.integration
 def test_a_rate_limiter_in_python_clones_instances(tmp_path):
     answers = {
@@ -370,6 +371,7 @@ def test_a_rate_limiter_in_python_clones_instances(tmp_path):
     assert answers_in(log, answers) == {str(seed): [text] for seed, text in answers.items()}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.integration
 def test_a_rate_limiter_in_node_reds_runtime_clones_a_running_timer():
     chains = {seed: str(steps_of(seed)) for seed in range(626_000, 636_000)}
@@ -383,6 +385,7 @@ NO_RUNTIME = {NodeRedRuntime: NodeRedRuntime(lambda: "No Node.js.")}
 ALL_IN_RUNTIME = {NodeRedDemand: NodeRedDemand(lambda entry: "Asked for.")}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.integration
 def test_undefined_properties_give_the_answers_of_node_reds_runtime():
     seeds = range(300)
@@ -393,6 +396,7 @@ def test_undefined_properties_give_the_answers_of_node_reds_runtime():
     compare({seed: answers[seed] for seed in answers.keys() - warned}, expected, gaps_of)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.integration
 @pytest.mark.parametrize("services", [NO_RUNTIME, ALL_IN_RUNTIME], ids=["python", "node-red"])
 def test_a_restart_leaves_out_subclasses_of_built_in_types(services, tmp_path, caplog):
@@ -412,6 +416,7 @@ def test_a_restart_leaves_out_subclasses_of_built_in_types(services, tmp_path, c
         assert (f"Could not save 'k{seed}'" in caplog.text) == (value in SUBCLASSES), value
 
 
+@pytest.mark.exhaustive
 @pytest.mark.integration
 @pytest.mark.parametrize("services", [{}, ALL_IN_RUNTIME], ids=["python", "node-red"])
 def test_a_status_without_text_throws_if_a_status_node_listens(services):

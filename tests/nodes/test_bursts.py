@@ -16,7 +16,7 @@ from vgd_kernel.model.services import JavaScriptFactory
 from vgd_kernel.services.javascript import MiniRacerFactory
 from vgd_kernel.toolkit.telemetry.events import DebugMessage, Event
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 
 async def _played(flow: Flow, payload: Any, one_by_one: bool) -> str:

@@ -182,19 +182,26 @@ def pytest_configure(config):
         config.pluginmanager.register(ResultLog(file))
 
 
+def _left_to_other_turns(items):
+    """Yield four fifths of each file's rotating tests. If it has no others, its first one stays."""
+    files = defaultdict(list)
+    for item in items:
+        if tier_of(item) != "long":
+            files[item.nodeid.partition("::")[0]].append(item)
+    for file, tests in files.items():
+        cases = tests[1:] if all(map(rotates, tests)) else list(filter(rotates, tests))
+        yield from set(cases) - set(rotation.due(file, cases))
+
+
 def pytest_collection_modifyitems(config, items):
     """Select one tier. By default, select the long tests only if ``-m`` names them."""
     has_long = re.search(r"\blong\b", config.getoption("markexpr"))
     tiers = [tier] if (tier := config.getoption("tier")) else TIERS if has_long else TIERS[:2]
     deselected = {item for item in items if tier_of(item) not in tiers}
-    rotating = defaultdict(list)
-    for item in filter(rotates, items):
-        rotating[item.nodeid.partition("::")[0]].append(item)
-    for file, cases in rotating.items():
-        if tier == "long":
-            deselected -= set(cases)
-        elif config.getoption("rotate"):
-            deselected |= set(cases) - set(rotation.due(file, cases))
+    if tier == "long":
+        deselected -= set(filter(rotates, items))
+    elif config.getoption("rotate"):
+        deselected.update(_left_to_other_turns(items))
     config.hook.pytest_deselected(items=list(deselected))
     items[:] = [item for item in items if item not in deselected]
 

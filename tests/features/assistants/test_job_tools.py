@@ -3,6 +3,7 @@
 import asyncio
 import json
 import re
+import shutil
 from pathlib import Path
 
 import nbformat
@@ -33,11 +34,19 @@ flow.read_table("orders.csv").write_table("copy.csv", id="write").debug(name="or
 """
 
 
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    """A client of one server for all tests, and its folder."""
+    home = tmp_path_factory.mktemp("flows")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("XDG_STATE_HOME", str(tmp_path_factory.mktemp("state")))
+        with Client.embedded(home) as platform:
+            yield platform, home
+
+
 @pytest.fixture
-def home(tmp_path, monkeypatch):
-    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
-    home = tmp_path / "flows"
-    home.mkdir()
+def home(server):
+    _, home = server
     orders = "".join(f"{number},{10 + number % 2}\n" for number in range(300))
     (home / "orders.csv").write_text(f"order,customer\n{orders}")
     (home / "customers.csv").write_text("customer,country\n10,DE\n11,FR\n")
@@ -45,9 +54,14 @@ def home(tmp_path, monkeypatch):
 
 
 @pytest.fixture
-def platform(home):
-    with Client.embedded(home) as platform:
-        yield platform
+def platform(server, home):
+    """The server's client. The next test finds no jobs or files."""
+    platform, _ = server
+    yield platform
+    for job in reversed(platform.jobs()):  # those that follow others first
+        platform.remove_job(job["id"])
+    for path in home.iterdir():
+        shutil.rmtree(path) if path.is_dir() else path.unlink()
 
 
 def call(platform, tool, **arguments):
@@ -88,6 +102,7 @@ def test_an_agent_schedules_the_manuals_report_and_diagnoses_a_failure(platform,
     assert [column["name"] for column in columns] == ["client", "country"]
 
 
+@pytest.mark.exhaustive
 def test_tables_are_short_and_a_preview_writes_nothing(platform, home):
     (home / "team").mkdir()
     (home / "orders.csv").rename(home / "team/orders.csv")
@@ -118,6 +133,7 @@ def test_scheduling_again_updates_the_job_and_keeps_its_settings(platform):
     assert [job["when"] for job in job_tools.list_jobs(platform)] == ["every 6 h"]
 
 
+@pytest.mark.exhaustive
 def test_a_call_that_fails_leaves_no_job(platform):
     platform.save_flow("good.flow.json", FLOW)
     platform.save_flow("bad.flow.json", [*FLOW, {"id": "x", "type": "nonsense", "z": "t"}])
@@ -188,6 +204,7 @@ def test_an_agent_schedules_and_retries_a_notebook(platform, home):
     assert call(platform, "retry_run", job="load")["state"] == "succeeded"
 
 
+@pytest.mark.exhaustive
 def test_an_agent_records_the_pandas_steps_of_a_notebook(platform, home):
     cells = [new_code_cell("import pandas as pd\nsales = pd.DataFrame({'amount': [1, 2]})")]
     kernel = {"kernelspec": {"name": "python3", "display_name": "Python 3", "language": "python"}}
@@ -198,6 +215,7 @@ def test_an_agent_records_the_pandas_steps_of_a_notebook(platform, home):
     assert (step["name"], step["rows"]) == ("DataFrame → sales (cell 1, line 2)", 2)
 
 
+@pytest.mark.exhaustive
 def test_an_answer_notes_unknown_arguments(platform):
     platform.save_flow(PATH, FLOW)
     job = call(platform, "schedule_flow", path=PATH, when="1h", email="ops@example.org")
@@ -210,7 +228,9 @@ def test_an_answer_notes_unknown_arguments(platform):
     assert note.text == "Ignored unknown arguments: all. list_jobs takes no arguments."
 
 
-def test_a_viewer_may_only_read_jobs(home, monkeypatch):
+def test_a_viewer_may_only_read_jobs(tmp_path, monkeypatch):
+    (home := tmp_path / "flows").mkdir()
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
     monkeypatch.setenv("VGD_DEFAULT_ROLES", "viewer")
     (home / PATH).write_text(json.dumps(FLOW))
     with Client.embedded(home) as platform:

@@ -18,7 +18,7 @@ from waiting import until
 
 from vgd_kernel.model.errors import FlowInvalidError
 
-pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
+pytestmark = [pytest.mark.asyncio, pytest.mark.integration, pytest.mark.exhaustive]
 
 
 def node(id, code, **more):

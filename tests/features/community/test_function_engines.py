@@ -34,7 +34,7 @@ from vgd_kernel.toolkit.js.values import to_json_text
 from vgd_kernel.toolkit.net.http import HttpServer
 from vgd_kernel.toolkit.telemetry.events import DebugMessage, to_records
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 CODE = """const seen = flow.get('seen') || new Map();
 flow.set('seen', seen.set(seen.size, 0));

@@ -25,7 +25,7 @@ from vgd_kernel.services.contexts.persistence import FilePersister
 from vgd_kernel.services.inspection.retention import Retention
 from vgd_kernel.toolkit.security.confinement import Policy
 
-pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
+pytestmark = [pytest.mark.asyncio, pytest.mark.integration, pytest.mark.exhaustive]
 
 
 def payloads(messages):

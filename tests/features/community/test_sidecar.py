@@ -9,7 +9,7 @@ import pytest
 
 from vgd_kernel.model import Node, NodeSpec
 
-pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
+pytestmark = [pytest.mark.asyncio, pytest.mark.integration, pytest.mark.exhaustive]
 
 
 def node(id, code, wires=("out",), **more):

@@ -8,7 +8,7 @@ from waiting import until
 from vgd_kernel.app import deployment_services
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 
-pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
+pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.exhaustive]
 
 FAR = {"placement": {"labels": {"site": "far"}}}
 

@@ -12,7 +12,7 @@ from vgd_kernel.cli.main import main
 from vgd_kernel.features.jobs.notebook.job import Job
 from vgd_kernel.toolkit.runtime.datasets import DATASETS, read_accesses
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 READ = """import pandas as pd
 orders = pd.read_csv("orders.csv")

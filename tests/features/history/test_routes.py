@@ -16,7 +16,7 @@ from vgd_kernel.features.history.routes import VIEWS
 from vgd_kernel.features.jobs.notebook.job import Job
 from vgd_kernel.services.moves import Move
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 MESSAGES = "/deployments/{name}/recordings"
 

@@ -20,7 +20,7 @@ from vgd_kernel.features.jobs.model import FieldError
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running.runner import Runner
 
-pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
+pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.exhaustive]
 
 DAILY = {"kind": "cron", "cron": "0 6 * * *"}
 BUSY = (503, {"Retry-After": 0}, {"error": "Service Unavailable"})

@@ -236,6 +236,7 @@ def test_a_module_beside_the_notebook_is_a_warning(cell, models, monkeypatch, ca
     assert "install the module as a package" in second
 
 
+@pytest.mark.exhaustive
 @pytest.mark.integration
 def test_an_estimator_is_tested_in_a_fresh_process(cell, models, caplog):
     models.add(estimator := fitted(cell), "churn")

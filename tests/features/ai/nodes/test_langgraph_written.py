@@ -24,7 +24,7 @@ from vgd_kernel.features.ai.models.streaming import check_ending
 from vgd_kernel.model.errors import CallError, FlowError, NodeConfigError
 from vgd_kernel.system import patches
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 ORDER = """
 from typing import TypedDict

@@ -21,7 +21,7 @@ from vgd_kernel.features.documents.nodes.retrieve import Retrieve
 from vgd_kernel.features.documents.vectors.encoders import LocalEmbedder
 from vgd_kernel.model.errors import CallError, FlowError, PeerError
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 LOAD = ("load", {"path": "docs"})
 

@@ -17,7 +17,7 @@ from vgd_kernel.model.document.forks import FORKS_ENTRY, Forks, find_forks
 from vgd_kernel.toolkit.distribution.placement import Placement
 from vgd_kernel.toolkit.runtime.buffering import derived_id
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 MSGID = "0123456789abcdef"
 

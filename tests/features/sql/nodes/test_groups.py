@@ -19,7 +19,7 @@ from vgd_kernel.features.sql.model import Arguments, Database, Result
 from vgd_kernel.features.sql.writing import incoming
 from vgd_kernel.model.errors import VgdError
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 INSERT = "INSERT INTO @ (k, v) VALUES (:k, :v)"
 WAYS = {

@@ -17,7 +17,7 @@ from sql_nodes import Desk
 
 from vgd_kernel import Flow, col
 
-pytestmark = pytest.mark.needs("postgresql")
+pytestmark = [pytest.mark.needs("postgresql"), pytest.mark.exhaustive]
 
 UNIFORM = ['{"setting": "seats", "value": 3}', '{"setting": "rooms", "value": 4}', None]
 ODD = [

@@ -13,7 +13,7 @@ from vgd_kernel.features.sql.model import Database, SqlError
 from vgd_kernel.features.sql.statements.splitting import Script, Statement
 from vgd_kernel.features.sql.writing.incoming import Bound
 
-pytestmark = pytest.mark.needs("postgresql", "pgbouncer")
+pytestmark = [pytest.mark.needs("postgresql", "pgbouncer"), pytest.mark.exhaustive]
 
 SERVERS = 2
 STATE = """SELECT current_setting('search_path'), current_user, current_setting('TimeZone'),

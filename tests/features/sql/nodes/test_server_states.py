@@ -17,7 +17,7 @@ from vgd_kernel.features.sql.running import outbox
 from vgd_kernel.services.outboxes import waiting_messages
 from vgd_kernel.toolkit.net.http import HttpResponse
 
-pytestmark = [pytest.mark.needs("postgresql"), pytest.mark.asyncio]
+pytestmark = [pytest.mark.needs("postgresql"), pytest.mark.asyncio, pytest.mark.exhaustive]
 
 LOCK = "LOCK TABLE readings IN SHARE MODE"
 CATCH = {"id": "c", "type": "catch"}

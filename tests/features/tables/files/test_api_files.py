@@ -12,7 +12,7 @@ from vgd_kernel import Flow
 from vgd_kernel.toolkit.runtime.watermarks import WATERMARKS_VARIABLE, RunWatermarks, WatermarkLog
 from vgd_kernel.toolkit.telemetry.events import LogRecord
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 
 @pytest.fixture

@@ -15,7 +15,11 @@ from vgd_kernel import Flow
 from vgd_kernel.features.tables.formats.options import Options
 from vgd_kernel.features.tables.formats.reader import read_table
 
-pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("in_empty_folder")]
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.usefixtures("in_empty_folder"),
+    pytest.mark.exhaustive,
+]
 
 
 def test_a_time_of_day_keeps_its_nanoseconds_in_duckdb():

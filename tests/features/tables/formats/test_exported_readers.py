@@ -17,7 +17,7 @@ from vgd_kernel import Flow
 from vgd_kernel.features.tables.formats.options import Options
 from vgd_kernel.features.tables.formats.reader import read_table
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 Script = Callable[[dict[str, Any]], None]
 

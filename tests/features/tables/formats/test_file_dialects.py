@@ -26,7 +26,7 @@ from vgd_kernel.features.tables.formats.reader import read_table
 from vgd_kernel.features.tables.formats.writing import Style, write
 from vgd_kernel.features.tables.publishing import LocalPublishing
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 NAMES = ["city", "postcode", "day", "price", "count", "note"]
 ROWS = [

@@ -16,7 +16,11 @@ from vgd_kernel.features.tables.formats.options import Options
 from vgd_kernel.features.tables.formats.reader import read_table
 from vgd_kernel.model.errors import FlowError
 
-pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("in_empty_folder")]
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.usefixtures("in_empty_folder"),
+    pytest.mark.exhaustive,
+]
 
 
 @pytest.mark.parametrize("rows", [1, 30_000])

@@ -22,7 +22,11 @@ from vgd_kernel.features.tables.publishing import LocalPublishing
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.features.tables.steps.planning import Planner
 
-pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("in_empty_folder")]
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.usefixtures("in_empty_folder"),
+    pytest.mark.exhaustive,
+]
 
 
 @pytest.mark.parametrize("path", ["t/*/m=1*/*.parquet", "t/y=2/*/*.parquet", "t/y=2", "t"])

@@ -15,7 +15,11 @@ from table_outcomes import outcome, save, source
 from vgd_kernel import Flow
 from vgd_kernel.features.tables.formats.options import TableError
 
-pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("in_empty_folder")]
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.usefixtures("in_empty_folder"),
+    pytest.mark.exhaustive,
+]
 
 
 @pytest.mark.parametrize("cell", [pa.MonthDayNano([1, 0, 0]), {}])

@@ -17,7 +17,7 @@ from table_chains import query_of, run
 from vgd_kernel.features.tables.plan import lowering
 from vgd_kernel.model import installed
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 RATES = pd.DataFrame({"city": ["bonn", "oslo", "rome", None], "rate": [2, 3, 4, 5]})
 

@@ -31,7 +31,7 @@ from vgd_kernel.services.inspection.node_data import DataQuestions
 from vgd_kernel.services.inspection.pin_requests import peek_questions
 from vgd_kernel.services.pins import read_pin
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 ROWS = 30_000
 NUMBERS = np.arange(ROWS)

@@ -23,7 +23,7 @@ from vgd_kernel.features.tables.steps.table import kind_of
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import ExpressionError
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 
 def node(type, **fields):

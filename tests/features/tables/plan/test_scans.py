@@ -23,7 +23,7 @@ from vgd_kernel.features.tables.plan.query_resources import Work
 from vgd_kernel.features.tables.plan.sources import plan_source
 from vgd_kernel.features.tables.settings import TableSettings
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 HEADER = "n,price,city,day,paid,zip"
 LINES = [

@@ -29,7 +29,11 @@ from vgd_kernel.model import installed
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.toolkit.values.table_values import type_name
 
-pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("in_empty_folder")]
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.usefixtures("in_empty_folder"),
+    pytest.mark.exhaustive,
+]
 
 ITEMS = pa.table({"items": [[{"sku": "a", "n": 2**60 + 1}, {"sku": "b", "n": None}], []]})
 

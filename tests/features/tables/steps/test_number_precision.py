@@ -17,7 +17,11 @@ from vgd_kernel.features.tables.nodes.join_tables import JoinTables
 from vgd_kernel.features.tables.pandas_helpers.arrow_columns import from_arrow, to_arrow
 from vgd_kernel.features.tables.reports.tiles import tiles_of
 
-pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("in_empty_folder")]
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.usefixtures("in_empty_folder"),
+    pytest.mark.exhaustive,
+]
 
 FLOATS = [-0.0, math.nan, None, 0.0]
 
