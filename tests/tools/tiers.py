@@ -6,8 +6,9 @@ it is in one of `INTEGRATION_FOLDERS` or is marked ``integration`` or ``needs``.
 or start a program that their ``starts`` mark does not name.
 
 Generated cases (Hypothesis) and tables of corner cases (marked ``exhaustive``) are in the
-integration tier only to keep the first one quick, so the rules of unit tests still hold for them.
-They *rotate*: a run of that tier has a fifth of them, and the long tier has them all.
+integration tier only to keep the first one quick, so the rules of unit tests still hold for them,
+unless another mark lifts those. They *rotate*: a run of the integration tier has a fifth of them,
+and the long tier has them all.
 """
 
 import ast
