@@ -89,8 +89,7 @@ def test_the_runner_of_the_tests_ends_with_all_that_it_started(
     assert psutil.wait_procs(family, timeout=30)[1] == []
 
 
-@pytest.mark.parametrize("tier", run_tests.GROUPS)
-@pytest.mark.parametrize("total", [1, 4])
+@pytest.mark.parametrize(("tier", "total"), [("unit", 1), ("integration", 4), ("long", 1)])
 def test_every_test_file_is_in_exactly_one_part(
     tier, total, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -92,7 +92,7 @@ def test_stored_durations_balance_parts_and_shares(files, monkeypatch):
     assert parts(Share(2, 2)) == ["rules backup hub sql load", "page"]
 
 
-def test_a_new_file_with_real_processes_is_estimated_like_its_neighbors(files):
+def test_a_new_file_with_real_processes_is_estimated_as_a_typical_one(files):
     seconds = Counter({Path("tests/integration/test_load.py"): 40})
     assert durations.estimate_s(Path("tests/integration/test_reload.py"), seconds) == 40
     assert durations.estimate_s(Path("tests/features/sql/test_sql.py"), seconds) < 1

@@ -9,7 +9,6 @@ This stores the last whole run of each tier in ``tests/durations``. It reads wha
 import sys
 from collections import Counter
 from pathlib import Path
-from statistics import median
 
 from tiers import INTEGRATION_FOLDERS
 
@@ -39,13 +38,12 @@ def stored(tier: str) -> Counter[Path]:
 def estimate_s(file: Path, seconds: Counter[Path]) -> float:
     """Return a file's stored seconds, or else go by its size.
 
-    Size says nothing about tests that start servers and browsers: those go by their neighbors.
+    Size says nothing about tests that start servers and browsers: they count as a typical file.
     """
     if file in seconds:
         return seconds[file]
-    neighbors_s = [each_s for other, each_s in seconds.items() if other.parent == file.parent]
-    if neighbors_s and file.parent.as_posix() in INTEGRATION_FOLDERS:
-        return median(neighbors_s)
+    if seconds and file.parent.as_posix() in INTEGRATION_FOLDERS:
+        return seconds.total() / len(seconds)
     return file.stat().st_size / BYTES_PER_S
 
 

@@ -31,6 +31,7 @@ from collections import Counter
 from collections.abc import Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from dataclasses import dataclass
+from itertools import accumulate
 from pathlib import Path
 from types import FrameType
 from typing import NamedTuple
@@ -167,9 +168,10 @@ class Part:
 
 def group_of(file: Path, tier: str) -> str:
     """Return the one entry of `GROUPS` that a test file belongs to."""
-    if file.is_relative_to("tests/e2e") and "pytest.mark.shared" in file.read_text("utf-8"):
+    name = f"{file.as_posix()}/"
+    if name.startswith("tests/e2e/") and "pytest.mark.shared" in file.read_text("utf-8"):
         return SHARED_PAGE
-    return max((path for path in GROUPS[tier] if file.is_relative_to(path)), key=len)
+    return max((path for path in GROUPS[tier] if name.startswith(f"{path}/")), key=len)
 
 
 def files_of(tier: str) -> list[Path]:
@@ -186,9 +188,8 @@ def split(files: Sequence[Path], count: int, seconds: Counter[Path]) -> list[lis
     estimates_s = [durations.estimate_s(file, seconds) for file in files]
     run_s = (sum(estimates_s) + 1) / count
     runs: list[list[Path]] = [[] for _ in range(count)]
-    for index, file in enumerate(files):
-        middle_s = sum(estimates_s[:index]) + estimates_s[index] / 2
-        runs[int(middle_s / run_s)].append(file)
+    for file, file_s, end_s in zip(files, estimates_s, accumulate(estimates_s), strict=True):
+        runs[int((end_s - file_s / 2) / run_s)].append(file)
     return [run for run in runs if run]
 
 
