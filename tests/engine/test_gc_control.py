@@ -13,6 +13,8 @@ from vgd_kernel.engine.lifecycle.gc_control import (
 )
 from vgd_kernel.toolkit.python.garbage import without_collector
 
+pytestmark = pytest.mark.exhaustive
+
 
 class Cycle:
     """Holds itself; tells a list when it is gone."""

@@ -34,6 +34,8 @@ from vgd_kernel.services.starters import starters
 from vgd_kernel.toolkit.security.confinement import Policy
 from vgd_kernel.toolkit.security.confinement_rules import refused_nodes
 
+pytestmark = pytest.mark.exhaustive
+
 NODE = '''
 from vgd_kernel.model import function_node
 

@@ -12,6 +12,8 @@ from vgd_kernel.model.registry import installed
 from vgd_kernel.services.contexts.encoding import decode, encode
 from vgd_kernel.testing import FakeContext, VirtualClock
 
+pytestmark = pytest.mark.exhaustive
+
 Step = Message | float
 """A message, or seconds that go by."""
 

@@ -8,7 +8,7 @@ import pytest
 from vgd_kernel import Flow, col
 from vgd_kernel.model.errors import RunFailedError
 
-pytestmark = pytest.mark.filterwarnings("error::UserWarning")
+pytestmark = [pytest.mark.filterwarnings("error::UserWarning"), pytest.mark.exhaustive]
 
 
 @pytest.fixture

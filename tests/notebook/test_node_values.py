@@ -13,6 +13,8 @@ from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.services.inspection import retention
 
+pytestmark = pytest.mark.exhaustive
+
 
 @pytest.fixture
 def flow():

@@ -18,6 +18,8 @@ from vgd_kernel.notebook.canvas_backend import CanvasBackend
 from vgd_kernel.notebook.updates import plan_update
 from vgd_kernel.services.secrets import SecretStore
 
+pytestmark = pytest.mark.exhaustive
+
 CODE = """
 with open({log!r}, "a") as log:
     print({id!r}, file=log)

@@ -17,6 +17,8 @@ from vgd_kernel.model import installed
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.services.starters import starters
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture
 def unpack(tmp_path, monkeypatch):

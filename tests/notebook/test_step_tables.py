@@ -13,6 +13,8 @@ from vgd_kernel.features.tables.nodes.sort_rows import SortRows
 from vgd_kernel.notebook.canvas_backend import CanvasBackend
 from vgd_kernel.notebook.loop import engine_loop
 
+pytestmark = pytest.mark.exhaustive
+
 
 class Page:
     """The requests of a canvas."""

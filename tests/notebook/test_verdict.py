@@ -21,6 +21,8 @@ from vgd_kernel.services.run_record import FOLDER_VARIABLE
 from vgd_kernel.toolkit.runtime.append_log import WARNINGS
 from vgd_kernel.toolkit.runtime.platform_context import platform
 
+pytestmark = pytest.mark.integration
+
 
 class Step(Node):
     """Passes on the ID of its message, or waits for an input that never comes."""

@@ -13,6 +13,8 @@ from vgd_kernel.model.errors import CallError, FlowError, RunFailedError
 from vgd_kernel.notebook.canvas_backend import CanvasBackend
 from vgd_kernel.toolkit.security.redaction import conceal
 
+pytestmark = pytest.mark.exhaustive
+
 ENDLESS = """
 import pathlib, time
 

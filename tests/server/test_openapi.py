@@ -14,6 +14,8 @@ from vgd_server.routes import routes, templates
 from vgd_kernel.feature import PACKAGE, features
 from vgd_kernel.model.rights import PERMISSIONS
 
+pytestmark = pytest.mark.integration
+
 METHODS = ("get", "put", "post", "patch", "delete")
 
 

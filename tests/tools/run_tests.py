@@ -78,7 +78,6 @@ GROUPS = {
         "tests/nodered": 1,
         "tests/features": 2,
         "tests": 2,
-        "tests/toolkit": 1,
     },
     "integration": {
         "tests/features": 3,

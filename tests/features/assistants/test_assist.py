@@ -16,6 +16,8 @@ from vgd_kernel.features.assistants.notebook.assistant import draft_of
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.settings import drop_secret_variables
 
+pytestmark = pytest.mark.integration
+
 DOUBLE = {"id": "f", "type": "python", "after": "in", "code": "msg['payload'] *= 2\nreturn msg"}
 
 

@@ -45,6 +45,8 @@ from vgd_kernel.settings import Settings
 from vgd_kernel.system.host import is_root
 from vgd_kernel.toolkit.distribution.placement import Placement
 
+pytestmark = pytest.mark.integration
+
 
 def serve(folder, state=None):
     """Open a folder's store as a server does."""

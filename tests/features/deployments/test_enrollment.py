@@ -15,6 +15,8 @@ from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.security.tls_contexts import peer_of
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture
 def authority(tmp_path):

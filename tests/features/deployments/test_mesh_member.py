@@ -17,7 +17,7 @@ from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.mesh_config import MeshSettings
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
 
 HERE = "127.0.0.1"
 SETTINGS = MeshSettings(mesh="on", mesh_port=0, mesh_pace="wan")

@@ -9,6 +9,8 @@ from vgd_kernel.nodes.function._javascript.analysis import use_of_msg
 from vgd_kernel.nodes.function._javascript.lookahead import Lookahead, lookahead_for
 from vgd_kernel.nodes.function.function import Function
 
+pytestmark = pytest.mark.exhaustive
+
 
 def ahead(source, **config):
     return lookahead_for(Function.parse({"func": source, **config}), source, use_of_msg(source))

@@ -6,6 +6,8 @@ from notebook_driver import Notebook
 from vgd_kernel.notebook import earlier_results
 from vgd_kernel.notebook.loop import engine_loop
 
+pytestmark = pytest.mark.exhaustive
+
 CELL = """from vgd_kernel import Flow, col
 flow = Flow("x")
 flow.read_table("a.csv").filter_rows(col("n") > 1)

@@ -32,7 +32,7 @@ from vgd_kernel.services.pins import read_pin
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.toolkit.security.redaction import conceal
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
 
 TO_FLOAT = "msg['payload']['price'] = msg['payload']['price'].astype(float)\nreturn msg"
 AS_TEXT = [{"column": "price", "type": "text"}]

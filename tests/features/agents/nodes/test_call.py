@@ -18,6 +18,8 @@ from waiting import wait_until
 from vgd_kernel import Flow
 from vgd_kernel.model.errors import FlowError
 
+pytestmark = pytest.mark.integration
+
 PARENT = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 
 

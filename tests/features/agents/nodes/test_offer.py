@@ -22,6 +22,8 @@ from vgd_kernel import Flow
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.toolkit.telemetry.events import LogRecord
 
+pytestmark = pytest.mark.integration
+
 KEY = "a key for these tests"
 TRACE = "4bf92f3577b34da6a3ce929d0e0e4736"
 

@@ -22,6 +22,8 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.testing.clock import VirtualClock
 from vgd_kernel.toolkit.telemetry.events import StatusChanged
 
+pytestmark = pytest.mark.integration
+
 KEY = {"credentials": {"key": "sesame-1234"}}
 
 

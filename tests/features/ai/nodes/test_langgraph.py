@@ -17,6 +17,8 @@ from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.errors import CallError, FlowError
 from vgd_kernel.toolkit.distribution.placement import Placement
 
+pytestmark = pytest.mark.integration
+
 
 class Drawing(Flow):
     """A flow with a ``graph`` node and, outside of its group, ``out``."""

@@ -9,6 +9,8 @@ from model_server import Call, Refuse, Say
 
 from vgd_kernel.model.errors import CallError, FlowError, UnknownNodeError
 
+pytestmark = pytest.mark.integration
+
 PNG = base64.b64decode(
     "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mP8z8DwHwAFBQIAX8jx0gAAAABJRU5ErkJggg=="
 )

@@ -12,6 +12,8 @@ from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.toolkit.net.http import HttpServer
 
+pytestmark = pytest.mark.integration
+
 ADA, BOB = "a" * 32, "b" * 32
 
 

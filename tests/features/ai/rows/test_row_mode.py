@@ -18,6 +18,8 @@ from waiting import wait_until
 import vgd_kernel as vgd
 from vgd_kernel.model.errors import CallError, FlowError
 
+pytestmark = pytest.mark.integration
+
 
 def asked(server):
     return [text_of(body["messages"][-1]) for body in server.requests]

@@ -8,6 +8,8 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.updates import plan_update
 
+pytestmark = pytest.mark.exhaustive
+
 
 @pytest.fixture
 def flow(server):

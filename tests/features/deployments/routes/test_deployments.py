@@ -6,6 +6,8 @@ from waiting import until_value
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.model.errors import FlowError
 
+pytestmark = pytest.mark.integration
+
 NAME = "/deployments/{name}"
 
 

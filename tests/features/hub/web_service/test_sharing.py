@@ -42,6 +42,8 @@ from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.toolkit.runtime.datasets import Dataset, DatasetAccess
 from vgd_kernel.toolkit.security.literal_secrets import references_in
 
+pytestmark = pytest.mark.integration
+
 ACCESS = "access:services!service=vgd"
 PEOPLE = {
     "ada": ("operator", ["plant"]),

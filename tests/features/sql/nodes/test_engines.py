@@ -37,6 +37,8 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.run_record import APPENDS_VARIABLE
 from vgd_kernel.toolkit.runtime.append_log import store
 
+pytestmark = pytest.mark.exhaustive
+
 
 def only(*engines):
     return pytest.mark.parametrize("desk", engines, indirect=True)

@@ -9,6 +9,8 @@ from sql_nodes import call
 from vgd_kernel import Flow
 from vgd_kernel.model.errors import FlowError
 
+pytestmark = pytest.mark.exhaustive
+
 
 def upsert(desk, *tables, keys=("id",), columns="", if_exists="upsert"):
     """Send tables to one node, and return the error of each, or ""."""

@@ -8,6 +8,8 @@ import pytest
 
 from vgd_kernel import Flow
 
+pytestmark = pytest.mark.exhaustive
+
 DB = {"file": "w.db"}
 TOTAL = "CREATE TABLE IF NOT EXISTS m(s); INSERT INTO m SELECT sum(v*w) FROM a JOIN b USING(k)"
 

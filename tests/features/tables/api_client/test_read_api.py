@@ -18,6 +18,8 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.toolkit.runtime.watermarks import WATERMARKS_VARIABLE, WatermarkLog
 from vgd_kernel.toolkit.telemetry.events import LogRecord
 
+pytestmark = pytest.mark.integration
+
 BUSY = (503, {"Retry-After": 0}, {"error": "Service Unavailable"})
 TOKEN = "t0ken-of-the-orders-test"
 

@@ -9,6 +9,8 @@ from vgd_kernel import Flow, col
 from vgd_kernel.features.tables.inspection.previews import TablePreviews
 from vgd_kernel.features.tables.inspection.upstream import LastMessages
 
+pytestmark = pytest.mark.exhaustive
+
 
 @pytest.fixture
 def orders(tmp_path, monkeypatch):

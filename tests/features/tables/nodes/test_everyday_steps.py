@@ -22,6 +22,8 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.toolkit.convert.python_script import python_script
 from vgd_kernel.toolkit.values.table_values import native_cell
 
+pytestmark = pytest.mark.exhaustive
+
 TABLE = pd.DataFrame(
     {
         "id": [1, 2, 3, 4, 5, 6, 7],

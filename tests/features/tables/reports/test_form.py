@@ -22,7 +22,7 @@ from vgd_kernel.model.errors import FlowError, NodeConfigError
 from vgd_kernel.services.contexts.local_files import LocalFiles
 from vgd_kernel.toolkit.distribution.placement import Placement
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
 
 NAME, ORDERS = {"name": "name"}, {"name": "orders", "type": "file"}
 BLOCK = "import asyncio\nasync def handle(msg):\n    await asyncio.Event().wait()"

@@ -14,7 +14,7 @@ from vgd_kernel.features.tables.reports.pages.broadcast import Broadcast
 from vgd_kernel.features.tables.reports.tiles import tiles_of
 from vgd_kernel.model.catalog.community import EndsWhenIdle
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
 
 OVEN = node("oven", "change", "page", name="Oven", rules=[], y=1)
 CHART = node("chart", "plot", "page", title="Trend", y=2)

@@ -17,6 +17,8 @@ from vgd_kernel.model.errors import RunFailedError
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.contexts.persistence import StatePersister
 
+pytestmark = pytest.mark.exhaustive
+
 TABLE = pd.DataFrame(
     {
         "price": pd.array([Decimal("1.50")], pd.ArrowDtype(pa.decimal128(9, 2))),
