@@ -29,7 +29,7 @@ lab: $(STAMPS)/install ## set everything up and open JupyterLab on the first not
 demo: $(STAMPS)/install ## run the first notebook without a browser and print its results
 	@$(BIN)/python tests/tools/demo.py
 
-test: $(STAMPS)/install ## run the unit tests, in 4 to 7 minutes (ARGS="tests/model -x": these tests instead)
+test: $(STAMPS)/install ## run the unit tests, in 3 to 8 minutes (ARGS="tests/model -x": these tests instead)
 	@$(RUN_TESTS) unit $(ARGS)
 
 test-integration: $(STAMPS)/install ## run the tests with servers, a browser and models (ARGS="--changed-since=main": of the changed features)

@@ -50,7 +50,7 @@ VITEST = ("npm", "run", "--silent", "test", "--", "--reporter=default", "--repor
 NO_TESTS = 5
 """The exit code of pytest when all tests of a part are in other tiers."""
 
-BUDGET_S = {"unit": 7 * 60, "integration": 40 * 60, "long": 180 * 60}
+BUDGET_S = {"unit": 8 * 60, "integration": 40 * 60, "long": 180 * 60}
 """A longer run gets a warning, but does not fail: the machine may be slow or busy."""
 
 AT_ONCE = {"unit": 9, "integration": min((os.cpu_count() or 1) + 2, 8), "long": 4}
@@ -80,7 +80,7 @@ GROUPS = {
         "tests": 2,
     },
     "integration": {
-        "tests/features": 3,
+        "tests/features": 5,
         SHARED_PAGE: 3,
         "tests/integration": 4,
         "tests/integration/test_notebooks.py": 1,
