@@ -70,7 +70,7 @@ def _flow_outputs(cell: Mapping[str, Any]) -> list[dict[str, Any]]:
     outputs = []
     for data in (output.get("data", {}) for output in cell.get("outputs", ())):
         if isinstance(flow := data.get(_FLOW_MIME), Mapping):
-            needs_entries = "kept" in flow and "changes" not in flow  # saved by 0.2.0
+            needs_entries = "kept" in flow and "changes" not in flow  # edits without a record
             flow = {k: v for k, v in flow.items() if k != "entries" or needs_entries}
             outputs.append({"data": {_FLOW_MIME: flow, _WIDGET_MIME: data.get(_WIDGET_MIME)}})
     return outputs

@@ -11,6 +11,7 @@ from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.catalog.palette import describe
 from vgd_kernel.model.catalog.summaries import node_lines, node_summary
+from vgd_kernel.model.migrations import VERSION
 from vgd_kernel.toolkit.convert.svg import draw
 from vgd_kernel.toolkit.security.redaction import conceal
 
@@ -30,7 +31,8 @@ def test_a_table_step_says_what_it_does_in_a_second_line(case):
 
 def test_the_browser_is_tested_with_the_current_types():
     for name, known in SHARED["types"].items():
-        described = describe(installed().classes[name])
+        described = dict(describe(installed().classes[name]))
+        described["defaults"] = {k: v for k, v in described["defaults"].items() if k != VERSION}
         assert {key: described[key] for key in known} == known
 
 

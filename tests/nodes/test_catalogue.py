@@ -76,7 +76,7 @@ def test_a_new_node_is_valid_and_survives_a_round_trip(cls: type[Node]) -> None:
 def test_the_palette_entry_is_json_with_a_titled_schema(cls: type[Node]) -> None:
     entry = json.loads(json.dumps(describe(cls)))
     properties = entry["schema"]["properties"]
-    assert set(entry["defaults"]) == set(properties)
+    assert set(entry["defaults"]) == {*properties, *cls.stamp()}
     for name, schema in properties.items():
         hidden = schema.get("x-vgd", {}).get("widget") == "hidden"
         assert hidden or schema.get("title"), name

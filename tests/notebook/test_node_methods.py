@@ -406,10 +406,7 @@ def test_every_type_has_a_documented_method_that_stores_the_defaults_of_the_pale
             re.fullmatch("[a-z0-9_]+", each) for each in inspect.signature(method).parameters
         )
         entry = method().entry
-        stored = {
-            k: v for k, v in signature.defaults.items() if k not in signature.cls.added_fields
-        }
-        assert {key: entry[key] for key in signature.defaults if key in entry} == stored, type
+        assert {key: entry[key] for key in signature.defaults} == signature.defaults, type
 
 
 def test_a_type_that_is_added_later_has_a_method_too():

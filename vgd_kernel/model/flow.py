@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Literal
 from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.model.document.canonical import canonical_entry
 from vgd_kernel.model.errors import FlowSyntaxError, UnknownNodeError
+from vgd_kernel.model.migrations import migrated
 from vgd_kernel.toolkit.builder.symbols import NodeId
 
 if TYPE_CHECKING:
@@ -183,7 +184,7 @@ class FlowDocument:
     """Selects nodes by label. The module `registry` assigns it, which avoids an import cycle."""
 
     def __init__(self, entries: Iterable[Mapping[str, Any]] = ()) -> None:
-        """Create a document from deep copies of the entries.
+        """Create a document from deep copies of the entries, and migrate its older nodes.
 
         Raises:
             FlowSyntaxError: See `check_entries`.
@@ -192,7 +193,7 @@ class FlowDocument:
             raise FlowSyntaxError(
                 "Got a string; expected a list of node objects. Parse it with json.loads() first."
             )
-        checked = check_entries([_copied(dict(entry)) for entry in entries])
+        checked = migrated(check_entries([_copied(dict(entry)) for entry in entries]))
         self._entries: dict[str, Entry] = {entry["id"]: entry for entry in checked}
         self._observers: list[Observer] = []
 
@@ -203,7 +204,7 @@ class FlowDocument:
 
     @classmethod
     def adopt(cls, entries: Mapping[str, Entry]) -> FlowDocument:
-        """Create a document from entries without copying or validating them.
+        """Create a document from entries without copying, validating or migrating them.
 
         Args:
             entries: Entries by ID that passed `check_entries`. Do not modify them afterward.

@@ -52,6 +52,7 @@ from vgd_kernel.model.errors import (
 from vgd_kernel.model.field_modes import layout_of, with_implied_modes, without_other_modes
 from vgd_kernel.model.form import Browse, Form
 from vgd_kernel.model.message import Message
+from vgd_kernel.model.migrations import VERSION, version_of
 from vgd_kernel.toolkit.security.guard import Reach
 from vgd_kernel.toolkit.security.redaction import redact_code
 
@@ -114,7 +115,9 @@ TYPED_INPUTS = (
 )  # fmt: skip
 """Node-RED's typed inputs, in its order."""
 
-DOCUMENT_FIELDS = frozenset({"id", "type", "z", "g", "x", "y", "w", "h", "wires", "d", "l", "vgd"})
+DOCUMENT_FIELDS = frozenset(
+    {"id", "type", "z", "g", "x", "y", "w", "h", "wires", "d", "l", "vgd", VERSION}
+)
 """Keys of an entry that belong to the document, never to a node's config."""
 
 TOLERANT = "tolerant"
@@ -322,9 +325,6 @@ class Node(BaseModel, Traits):
     absent: ClassVar[Mapping[str, Any]] = {}
     """The values that Node-RED assumes for missing fields, where a new node's differ."""
 
-    added_fields: ClassVar[tuple[str, ...]] = ()
-    """Fields that are stored only if they differ from their default, so older flows stay equal."""
-
     merges_sent_properties: ClassVar[bool] = False
     """The node builds its own message, and finds properties sent from outside under `GIVEN_KEY`."""
     is_repeatable: ClassVar[bool] = False  # a retry may rerun it, although it uses external systems
@@ -353,7 +353,7 @@ class Node(BaseModel, Traits):
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Migrate an entry from an older format of this type to the current one."""
+        """Convert an entry from an older format of a type of Node-RED or of another package."""
         return dict(raw)
 
     @classmethod
@@ -366,8 +366,36 @@ class Node(BaseModel, Traits):
         return is_core or cls.spec.gives_way
 
     @classmethod
+    def has_version(cls) -> bool:
+        """Return whether this is one of our own types, whose entries store their version."""
+        return cls.__module__.startswith(BUILTIN_MODULES) and not cls.follows_node_red()
+
+    @classmethod
+    def stamp(cls) -> dict[str, int]:
+        """Return the version that a new entry stores beside its fields, if its type has one."""
+        return {VERSION: version_of(cls.spec.type)} if cls.has_version() else {}
+
+    @classmethod
     def _completed(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Return an entry in the current format, with the modes that its fields imply."""
+        """Return an entry in the current format, with the modes that its fields imply.
+
+        Raises:
+            NodeConfigError: A newer release stored the entry.
+        """
+        if VERSION in raw and cls.has_version():
+            known = version_of(cls.spec.type)
+            if raw[VERSION] not in range(known + 1):
+                seen = f"Got {raw[VERSION]!r}: a newer release of VisualGridDev saved this node"
+                problem = Problem(
+                    severity="error",
+                    node=str(raw.get("id", "")),
+                    type=cls.spec.type,
+                    field=VERSION,
+                    seen=seen,
+                    expected=f"at most {known}",
+                    action="Upgrade VisualGridDev.",
+                )
+                raise NodeConfigError((problem,))
         entry = cls.upgrade(raw)
         return entry if cls.follows_node_red() else with_implied_modes(layout_of(cls), entry)
 
@@ -439,15 +467,9 @@ class Node(BaseModel, Traits):
                 data = {key: value for key, value in data.items() if key not in wrong}
 
     def to_raw(self) -> dict[str, Any]:
-        """Serialize the node as a document entry: ``type`` and the config, as JSON values."""
-        unused = set()
-        if self.added_fields:
-            for name, info in type(self).model_fields.items():
-                is_added = (info.alias or name) in self.added_fields
-                if is_added and getattr(self, name) == info.default:
-                    unused.add(name)
-        fields = self.model_dump(mode="json", by_alias=True, exclude=unused or None)
-        return {"type": self.spec.type, **fields}
+        """Serialize the node as a document entry: its type, config and version, as JSON values."""
+        fields = self.model_dump(mode="json", by_alias=True)
+        return {"type": self.spec.type, **fields, **self.stamp()}
 
     def is_source(self) -> bool:
         """Return whether the node can send messages without receiving any."""

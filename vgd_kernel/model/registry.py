@@ -471,6 +471,12 @@ def has_type(entry: Mapping[str, Any], *types: str) -> bool:
     return entry["type"].removeprefix(BUILTIN_PREFIX) in types and canonical_type(entry) in types
 
 
+def stamped(entry: Mapping[str, Any], registry: Registry | None = None) -> Entry:
+    """Return a node that today's code has made, with the version that keeps it from migration."""
+    cls = (registry or installed()).get(str(entry["type"]))
+    return {**entry, **cls.stamp(), **entry} if cls else dict(entry)
+
+
 def has_role(entry: Mapping[str, Any], role: Role) -> bool:
     """Return whether the type of an entry declares a role."""
     cls = None if entry["type"] in RESERVED else installed().get(entry["type"])

@@ -25,7 +25,7 @@ from vgd_kernel.model.document.pins import pins_of, without_pin
 from vgd_kernel.model.errors import FlowError, FlowSyntaxError, Problem, UnknownNodeError
 from vgd_kernel.model.flow import Change, Entry, FlowDocument, document_lock
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.registry import has_type, stamped
 from vgd_kernel.model.revisions.difference import differences
 from vgd_kernel.notebook import cell_runs, job_flows
 from vgd_kernel.notebook.cells.recorder import recorded
@@ -451,7 +451,7 @@ class BaseFlow(FlowDocument):
         subflow = type.removeprefix("subflow:")
         if subflow != type and self._aliases.get(subflow) in self:  # it was drawn on the canvas
             type = f"subflow:{self._aliases[subflow]}"
-        self.insert({"id": id, "type": type, **fields})
+        self.insert(stamped({"id": id, "type": type, **fields}, self.registry))
         return NodeRef(cast("Flow", self), id)
 
     @recorded

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.model.document.pins import without_pin
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.flow import Change, Entry, FlowDocument
+from vgd_kernel.model.migrations import VERSION
 from vgd_kernel.model.revisions.difference import differences, same
 from vgd_kernel.notebook.variables import after_each_cell
 from vgd_kernel.services.inspection import Ask
@@ -21,7 +22,7 @@ from vgd_kernel.toolkit.runtime.notebook_variables import without_snapshots
 if TYPE_CHECKING:
     from vgd_kernel.notebook.base_flow import BaseFlow
 
-_LAYOUT = ("x", "y", "w", "h")
+_LAYOUT = ("x", "y", "w", "h", VERSION)
 
 
 @dataclass(frozen=True, slots=True)

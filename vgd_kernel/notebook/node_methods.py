@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model import Registry
 from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.migrations import VERSION
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.revisions.difference import same
 from vgd_kernel.notebook.cells.recorder import Call
@@ -292,7 +293,7 @@ def configure_node(node: NodeRef, args: Sequence[Any], kwargs: Mapping[str, Any]
             flow.update(node.id, {"wires": [*wires, *([] for _ in range(outputs))][:outputs]})
         for sender in senders:
             flow.connect(sender, node)
-    unchanged = signature.arguments(signature.restate(entry)) or {}
+    unchanged = signature.arguments(entry) or {}
     _warn(flow, *signature.warnings(unchanged | arguments))
 
 
@@ -339,6 +340,7 @@ def _add(
     fields = signature.stored(arguments)
     id = arguments.get("id") or flow._free_id(str(fields.get("name") or spec.type))
     entry: Entry = {"id": id, "type": type, **{k: v for k, v in fields.items() if k != "id"}}
+    entry |= signature.cls.stamp()
     if spec.config and arguments.keys() & {"at", "tab"}:
         raise NodeArgumentError(f"{signature.method}() makes a config node, which is not drawn.")
     if not spec.config:
@@ -411,8 +413,7 @@ def _function_arguments(flow: Flow, signature: Signature, name: str, value: Any)
     is_code = not isinstance(value, Symbol | int | float | list | dict | os.PathLike)
     raw = flow._raw(value, {}) if is_code else {}
     if raw.get("type") == "python" and "python code" in signature.cls.spec.roles:
-        keys = [key for key in signature.defaults if key not in signature.cls.added_fields]
-        raw = {key: raw.get(key, signature.defaults[key]) for key in keys}
+        raw = {key: raw.get(key, default) for key, default in signature.defaults.items()}
     elif raw.get("type") != flow._type_name(signature.cls):
         raise NodeArgumentError(
             f"The {name} of {signature.method}() cannot be {literal(value):.60}. Pass "
@@ -446,7 +447,9 @@ def _config_id(flow: Flow, type: str, value: Any) -> str:
     fields = signature.stored(arguments)
     if "id" not in arguments:
         for entry in existing:
-            settings = {key: item for key, item in entry.items() if key not in ("id", "type")}
+            settings = {
+                key: item for key, item in entry.items() if key not in ("id", "type", VERSION)
+            }
             if same(fields, settings):
                 return str(entry["id"])
     return _add(flow, type, arguments, []).id

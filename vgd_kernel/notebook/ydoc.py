@@ -19,6 +19,7 @@ from pycrdt import Awareness
 from vgd_kernel.model.document.file_style import FileStyle, RoomText
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Entry, FlowDocument, parse_entries
+from vgd_kernel.model.migrations import migrated
 from vgd_kernel.model.revisions.overlaps import separated
 from vgd_kernel.model.revisions.three_way import Merged, merge
 from vgd_kernel.notebook.ysync import SharedDoc, read_entries, roots, write_entries
@@ -37,7 +38,7 @@ class YFlow(YBaseDoc):  # type: ignore[misc]  # the base class comes without typ
         self._nodes, self._order, self._meta = roots(self._ydoc)
         for root in (self._nodes, self._order, self._meta):
             self.undo_manager.expand_scope(root)
-        self._style = FileStyle(_NEW)
+        self._style, self._unedited = FileStyle(_NEW), _NEW
         self._returned = self._on_disk = ""  # the text last returned, and the text on disk
         self._saving = RoomText()
 
@@ -56,13 +57,16 @@ class YFlow(YBaseDoc):  # type: ignore[misc]  # the base class comes without typ
         source = self._meta.get("source", _NEW)
         if source != self._style.source:
             self._style = FileStyle(source)
-        self._saving = RoomText(self._style.write(entries))
+            self._unedited = FlowDocument.from_json(source).to_json()
+        # A migration alone is no reason to change the file.
+        is_unedited = self._returned == self._unedited
+        self._saving = RoomText(source if is_unedited else self._style.write(entries))
         return self._saving
 
     def set(self, value: str) -> None:
         """Load the text of the file, writing only the differences."""
         try:
-            entries = parse_entries(value)
+            entries = migrated(parse_entries(value))
         except FlowSyntaxError:
             with self._ydoc.transaction():
                 write_entries(self._ydoc, [])

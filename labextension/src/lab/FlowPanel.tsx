@@ -26,6 +26,8 @@ import { ServerHistory } from './history.js';
 import { Gallery, type GalleryProps } from './starters/Gallery.js';
 import { listStarters, unpack } from './starters/starters.js';
 import type { SaveFilesOf } from './saving.js';
+import { differences } from '../model/revisions/difference.js';
+import { migrated } from '../model/version.js';
 import { reasonOf } from '../model/reason.js';
 
 export interface PanelSettings {
@@ -166,7 +168,22 @@ export class FlowPanel extends ReactWidget {
     }
     if (this.isDisposed) return;
     this.update();
-    await this.host.connect();
+    await Promise.all([this.migrate(), this.host.connect()]);
+  }
+
+  /** Without collaboration, this page has read the file itself. The file stays as it is. */
+  private async migrate(): Promise<void> {
+    const { model } = this.options.context;
+    if (model.collaborative) return;
+    const { flow } = model.sharedModel;
+    const stored = flow.getSnapshot().entries;
+    const current = await migrated(stored, this.palette, this.host);
+    if (this.isDisposed || differences(stored, current).length === 0) return;
+    const { dirty } = model;
+    const { entries } = flow.getSnapshot();
+    if (entries === stored) flow.load(JSON.stringify(current));
+    else flow.merge(stored, entries, current);
+    model.dirty = dirty;
   }
 
   private readonly gallery: GalleryProps = {

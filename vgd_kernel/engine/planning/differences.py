@@ -14,11 +14,12 @@ from typing import Any, Literal
 from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.document.wiring import wires_of
+from vgd_kernel.model.migrations import VERSION
 
 DeployKind = Literal["full", "flows", "nodes"]
 """Restart everything, the changed nodes and those wired to them, or only the changed nodes."""
 
-_PLACES = frozenset({"x", "y", "wires"})
+_PLACES = frozenset({"x", "y", "wires", VERSION})
 _GROUP_PLACES = _PLACES | {"nodes", "style", "w", "h"}
 
 

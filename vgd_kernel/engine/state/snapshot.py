@@ -16,6 +16,7 @@ from itertools import islice
 from typing import Any
 
 from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.model.migrations import for_digest
 from vgd_kernel.toolkit.js.kinds import Lent, ObjectValue, exact_copy, subclass_of
 from vgd_kernel.toolkit.values.table_values import native_value
 
@@ -34,7 +35,7 @@ _LAYOUT = frozenset({"x", "y", "w", "h", "g", "wires"})
 
 def fingerprint(entry: Mapping[str, Any]) -> str:
     """Return a digest of a node's settings, as 16 hex digits."""
-    counting = {key: value for key, value in entry.items() if key not in _LAYOUT}
+    counting = {key: value for key, value in for_digest(entry).items() if key not in _LAYOUT}
     text = json.dumps(counting, sort_keys=True, default=repr)
     data = text.encode("utf-8", "surrogatepass")
     return hashlib.blake2b(data, digest_size=8).hexdigest()

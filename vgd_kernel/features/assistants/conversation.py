@@ -20,6 +20,7 @@ from vgd_kernel.features.assistants.flow_tools import TOOLS, edit_open_flow
 from vgd_kernel.model import Context, Message, Node, NodeSpec
 from vgd_kernel.model.errors import FAILING_STEP_CODES, FlowError
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.registry import stamped
 from vgd_kernel.system.json_schema import schema_validator
 from vgd_kernel.toolkit.llm.tools import Tool, ToolResult
 
@@ -67,7 +68,7 @@ class Conversation:
         return [
             {"id": _TAB, "type": "tab"},
             {"id": _TOOLBOX, "type": "assistant tools", "z": _TAB, "wires": []},
-            {"id": AGENT, "type": "agent", "z": _TAB, "wires": [[ANSWER]], **agent},
+            stamped({"id": AGENT, "type": "agent", "z": _TAB, "wires": [[ANSWER]], **agent}),
             {"id": "assistant:catch", "type": "catch", "z": _TAB, "wires": [[ANSWER]]},
             {"id": ANSWER, "type": "debug", "z": _TAB, "wires": []},
         ]

@@ -17,6 +17,7 @@ from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import FlowError, Problem
 from vgd_kernel.model.field_modes import layout_of, with_implied_modes
 from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.migrations import VERSION
 from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
 from vgd_kernel.model.registry import Registry, entry_name, has_type
 from vgd_kernel.toolkit.builder.defaults import first_tab, free_position, new_tab, start_behind
@@ -25,7 +26,7 @@ from vgd_kernel.toolkit.security.confinement import SANDBOX_TYPE
 from vgd_kernel.toolkit.security.literal_secrets import literals_in, references_in
 from vgd_kernel.toolkit.security.secret_stripping import with_secrets
 
-_LAYOUT = frozenset({"x", "y", "w", "h", "l", "style"})
+_LAYOUT = frozenset({"x", "y", "w", "h", "l", "style", VERSION})
 
 _CONTENT_FIELDS = frozenset({
     "name", "label", "info", "sandbox", "code", "func", "outputs", "query", "table", "if_exists",
@@ -88,8 +89,10 @@ class Editor:
         fields = {key: value for key, value in node.items() if key != "after"}
         if private := sorted(fields.keys() & PRIVATE_FIELDS):
             raise FlowError(f'Node "{id}": only the user can set {", ".join(private)}.')
+        fields.pop(VERSION, None)  # a model writes the fields of today's version
         if old.get("type") != node["type"]:
-            old = {key: old[key] for key in old if key in DOCUMENT_FIELDS - PRIVATE_FIELDS}
+            placing = DOCUMENT_FIELDS - PRIVATE_FIELDS - {VERSION}
+            old = {key: old[key] for key in old if key in placing}
         names = [field.alias or name for name, field in cls.model_fields.items()] if cls else []
         unknown = sorted(fields.keys() - {*names, *old, *DOCUMENT_FIELDS, "info"})
         if unknown and cls and builtin_type(cls):

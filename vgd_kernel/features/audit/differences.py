@@ -11,6 +11,8 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from vgd_kernel.model.migrations import VERSION
+
 HIDDEN = "[hidden]"
 HIDDEN_AND_NEW = "[hidden, new value]"
 
@@ -28,7 +30,7 @@ _SENSITIVE = re.compile(
 )
 _NAMING = frozenset({"name", "label", "target", "type"})
 _URL = re.compile(r"(://)(?:[^/\s]*@)?([^/\s?\"']*)([^\s\"']*)")
-_LAYOUT = frozenset({"x", "y", "w", "h"})
+_LAYOUT = frozenset({"x", "y", "w", "h", VERSION})
 
 Facts = Mapping[str, Any]
 """The fields of a resource at one moment."""

@@ -91,7 +91,7 @@ def _origin(cls: type[Guest]) -> dict[str, Any]:
 def _form(cls: type[Node]) -> dict[str, Any]:
     """Return the defaults, whether they listen, and the schema; a broken class hides no others."""
     try:
-        defaults = cls().model_dump(mode="json", by_alias=True)
+        defaults = cls().model_dump(mode="json", by_alias=True) | cls.stamp()
         if cls not in _schemas:
             _schemas[cls] = cls.model_json_schema(by_alias=True)
         return {

@@ -78,7 +78,7 @@ class FileStyle:
         self.source = source
         entries = _entries(source)
         self._canonical = not entries or (
-            source.startswith(_CANONICAL) and FlowDocument(entries).to_json() == source
+            source.startswith(_CANONICAL) and _canonical_text(entries) == source
         )
         members = [] if self._canonical else _members(source, _start_of_flow(source))
         places = members or [_Member("", 0, 0, 0)] * len(entries)
@@ -93,7 +93,7 @@ class FileStyle:
         if [item.text for item in items] == [_text(entry) for entry in entries]:
             return self.source
         if self._canonical:
-            return FlowDocument(list(entries)).to_json()
+            return _canonical_text(entries)
         lead, tail = self.source[: items[0].start], self.source[items[-1].end :]
         if not entries:
             return lead.rstrip() + tail.lstrip()
@@ -125,6 +125,10 @@ class FileStyle:
             for key in keys
         )
         return "{" + gaps.open + gaps.comma.join(written) + gaps.close + "}"
+
+
+def _canonical_text(entries: Iterable[Entry]) -> str:
+    return FlowDocument.adopt({entry["id"]: entry for entry in entries}).to_json()
 
 
 def _entries(source: str) -> list[Entry]:

@@ -10,11 +10,12 @@ from typing import Any
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES, Wiring, links_of, returns, wires_of
 from vgd_kernel.model.flow import FlowDocument
+from vgd_kernel.model.migrations import VERSION
 from vgd_kernel.toolkit.python.environment import declarations, python_sources
 
 _APPEARANCE = frozenset({
     "x", "y", "w", "h", "z", "g", "l", "name", "info", "icon", "inputLabels", "outputLabels",
-    "wires",
+    "wires", VERSION,
 })  # fmt: skip
 """Keys that do not change what an entry itself computes; wires count for the node at their end."""
 

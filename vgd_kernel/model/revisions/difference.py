@@ -11,6 +11,7 @@ from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.model.document.canonical import canonical_entry, canonical_value
 from vgd_kernel.model.document.node_names import display_name, is_generated_id
 from vgd_kernel.model.flow import Entry as Entry
+from vgd_kernel.model.migrations import VERSION
 from vgd_kernel.model.registry import entry_name
 from vgd_kernel.model.revisions.lines import Line, line_difference
 
@@ -171,7 +172,7 @@ def _entry_difference(
     fields = tuple(
         FieldDifference(key, before.get(key, MISSING), after.get(key, MISSING))
         for key in keys
-        if not same(before.get(key, MISSING), after.get(key, MISSING))
+        if key != VERSION and not same(before.get(key, MISSING), after.get(key, MISSING))
     )
     if not fields:
         return None

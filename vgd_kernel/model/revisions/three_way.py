@@ -17,6 +17,7 @@ from typing import Any, Literal
 
 from vgd_kernel.model.document.canonical import canonical_entry
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.migrations import VERSION
 from vgd_kernel.model.revisions.difference import MISSING, EntryNames, same
 from vgd_kernel.model.revisions.lines import merge_texts
 from vgd_kernel.model.revisions.wires import contested
@@ -201,7 +202,8 @@ def _merge_ids(base: list[Any], ours: list[Any], theirs: list[Any]) -> list[Any]
 
 def _own(entry: Mapping[str, Any]) -> dict[str, Any]:
     """Return an entry without its references and place, which change when others come and go."""
-    return {key: value for key, value in entry.items() if key not in ("wires", *_IDS, *_PLACES)}
+    ignored = ("wires", VERSION, *_IDS, *_PLACES)
+    return {key: value for key, value in entry.items() if key not in ignored}
 
 
 def _without(entry: Mapping[str, Any], gone: set[str]) -> Entry:

@@ -11,6 +11,7 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import Any, NamedTuple
 
+from vgd_kernel.model.migrations import VERSION
 from vgd_kernel.notebook.cells import variables
 from vgd_kernel.notebook.cells.argument_values import EVALUATION_ERRORS, Values, is_builder_name
 from vgd_kernel.notebook.cells.arguments import Argument, value_of
@@ -24,7 +25,7 @@ from vgd_kernel.notebook.cells.text import CellText, read_names
 from vgd_kernel.toolkit.builder.symbols import NodeId
 
 _TAKE_FIELDS = ("add", "place", "configure", "set")
-NO_SETTINGS = frozenset({"id", "name", "wires", "x", "y", "z", "g"})
+NO_SETTINGS = frozenset({"id", "name", "wires", "x", "y", "z", "g", VERSION})
 _WORD = re.compile(r"""\w+|"[^"]*"|'[^']*'|`[^`]*`""")
 """A name or something quoted in a formula."""
 

@@ -12,6 +12,7 @@ from vgd_kernel.model.document.expand import RANDOM_ID, REFERENCES, reference_ke
 from vgd_kernel.model.document.pins import pins_of, without_pin
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.migrations import VERSION
 from vgd_kernel.model.revisions.difference import MISSING, same
 
 PLACES = ("x", "y", "w", "h")
@@ -108,7 +109,7 @@ def is_config(entry: Mapping[str, Any]) -> bool:
 def written_fields(entry: Mapping[str, Any]) -> Entry:
     """Return the fields of an entry without its ID, wires and appearance."""
     plain = without_pin(entry) if "vgd" in entry else entry
-    ignored = ("id", "wires", *PLACES, *(() if plain.get("vgd") else ("vgd",)))
+    ignored = ("id", "wires", VERSION, *PLACES, *(() if plain.get("vgd") else ("vgd",)))
     return {key: value for key, value in plain.items() if key not in ignored}
 
 

@@ -24,9 +24,9 @@ class SavedFlow:
         position: The cell's index among the code cells.
         widget: The widget ID, which all outputs of one flow share. May be empty.
         edits: The number of nodes that were edited on the canvas.
-        file: The ``*.canvas.json`` in which version 0.2.0 stored the edits, if any.
+        file: The file that the output names for its edits, if any; see `migrations`.
         entries: The edited flow, or None if it was too large.
-        changes: Its record as JSON data. None in an output of version 0.2.0.
+        changes: Its record as JSON data. None if it has none.
         unclear: Instead of a record, the open ``question`` and its ``choices``.
     """
 
@@ -101,12 +101,6 @@ class Contents:
             with suppress(FlowError):
                 records.append(Record.from_json(data))
         return records
-
-    def canvas_files(self) -> set[str]:
-        """Return the ``*.canvas.json`` files that the notebook names as its own."""
-        records = [*self.canvases, *(each.changes for each in self.outputs)]
-        imported = {str(_mapping(record).get("imported", "")) for record in records}
-        return (imported | {each.file for each in self.outputs}) - {""}
 
     def position_of(self, cell: Cell | None) -> int | None:
         """Return the index of a running cell among the code cells; None when it is not there."""

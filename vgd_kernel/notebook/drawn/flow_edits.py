@@ -59,7 +59,7 @@ class FlowEdits:
         The call has no effect once the notebook stores its own changes.
 
         Args:
-            source: One of the sources that the error lists, such as a ``*.canvas.json`` file.
+            source: One of the sources that the error lists.
 
         Raises:
             FlowError: There are no changes from this source.

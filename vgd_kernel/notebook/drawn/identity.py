@@ -15,6 +15,7 @@ from difflib import SequenceMatcher
 from typing import Any, NamedTuple
 
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.migrations import for_digest
 
 _PLACES = ("id", "type", "name", "x", "y", "w", "h", "z")
 _REFERENCES = ("wires", "links", "scope", "nodes", "tools")
@@ -38,7 +39,7 @@ class Fingerprint(NamedTuple):
 
 
 def fingerprint(entry: Mapping[str, Any]) -> Fingerprint:
-    own = {k: v for k, v in entry.items() if k not in _PLACES and k not in _REFERENCES}
+    own = {k: v for k, v in for_digest(entry).items() if k not in _PLACES and k not in _REFERENCES}
     text = json.dumps(own, sort_keys=True, default=repr)
     digest = hashlib.sha256(text.encode("utf-8", "surrogatepass")).hexdigest()[:8]
     name = entry.get("name") or entry.get("label") or ""

@@ -5,6 +5,7 @@ from typing import Any, NamedTuple
 
 from vgd_kernel.model.document.step_settings import STEP_KEYS, stored_step_settings
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.migrations import VERSION
 from vgd_kernel.model.registry import Registry, has_role
 from vgd_kernel.model.revisions.difference import MISSING, EntryNames, FieldDifference, differences
 from vgd_kernel.model.revisions.wires import Wire, wires_in
@@ -14,7 +15,7 @@ from vgd_kernel.toolkit.convert.svg import OVERRIDES_HEADING
 from vgd_kernel.toolkit.security.redaction import REDACTED
 from vgd_kernel.toolkit.security.secret_stripping import without_secrets
 
-_NOT_SETTINGS = frozenset({"id", "x", "y", "w", "h", "wires"})
+_NOT_SETTINGS = frozenset({"id", "x", "y", "w", "h", "wires", VERSION})
 _MAX_LENGTH, _CONTEXT = 80, 20
 """How much of a value is shown, and how much of that precedes its first difference."""
 

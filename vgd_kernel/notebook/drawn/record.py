@@ -9,8 +9,10 @@ from typing import Any
 from vgd_kernel.model.document.canonical import canonical_entry
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.migrations import version_of
 from vgd_kernel.notebook.drawn.edits import Edit, Edits
 from vgd_kernel.notebook.drawn.identity import Fingerprint
+from vgd_kernel.notebook.drawn.migrations.edits import migrated_edits
 
 FORMAT = 2
 """Format 1 is that of the ``*.canvas.json`` files."""
@@ -42,12 +44,16 @@ class Sheet:
             for each in data["edits"]
         }
         marks = [Fingerprint(*map(str, mark)) for mark in data["code"]]
+        versions = {str(each["id"]): each.get("version", 0) for each in data["edits"]}
+        edits = migrated_edits(edits, {mark.id: mark.type for mark in marks}, versions)
         return cls(str(data["flow"]), marks, edits)
 
     def to_json(self) -> dict[str, Any]:
         """Return the sheet as JSON data; without edits, the marks are not needed."""
+        versions = {mark.id: version_of(mark.type) for mark in self.marks}
         edits = [
             {"id": id, "code": _entry(edit.code), "canvas": _entry(edit.canvas)}
+            | ({"version": versions[id]} if versions.get(id, 1) > 1 else {})
             | ({"passed": sorted(edit.passed)} if edit.passed else {})
             for id, edit in sorted(self.edits.items())
         ]
@@ -79,7 +85,7 @@ class Record:
         revision: Grows with each change, so that the newest version in a notebook wins.
         anchor: Where the flow is created.
         sheet: The changes. An empty sheet says that there are none.
-        imported: The ``*.canvas.json`` that they first came from, which so has an owner; or empty.
+        imported: The file that they were migrated from, which so has an owner; or empty.
     """
 
     key: str

@@ -23,9 +23,11 @@ from weakref import WeakSet
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import document_lock
 from vgd_kernel.notebook.comms import create_comm
+from vgd_kernel.notebook.drawn.claims import Claimant, Ownership
 from vgd_kernel.notebook.drawn.contents import Contents
 from vgd_kernel.notebook.drawn.drafts import Delivery, Draft, read_drafts, write_draft
 from vgd_kernel.notebook.drawn.edits import count
+from vgd_kernel.notebook.drawn.migrations.canvas_files import canvas_files, imported_file
 from vgd_kernel.notebook.drawn.notebook import (
     Notebook,
     injected_values,
@@ -37,9 +39,6 @@ from vgd_kernel.notebook.drawn.notebook import (
 )
 from vgd_kernel.notebook.drawn.overrides import listing
 from vgd_kernel.notebook.drawn.ownership import (
-    Claimant,
-    Ownership,
-    canvas_files,
     has_moved,
     in_any_of,
     in_notebook,
@@ -270,8 +269,8 @@ class EditStore:
             choices = ", ".join(f'"{each}"' for each in self.choices)
             raise FlowError(f'There are no canvas changes from "{source}". Choose from {choices}.')
         sheet = self.choices[source]
-        if source.endswith(".canvas.json"):
-            self.record = replace(self.record, imported=source)
+        if file := imported_file(source):
+            self.record = replace(self.record, imported=file)
         self.forget()
         return sheet
 

@@ -42,7 +42,11 @@ def export_questions(registry: Registry) -> Mapping[str, Ask]:
         """Return a Python script that builds a flow."""
         return python_script(FlowDocument(flow), name, registry)
 
-    return {"editor.picture": picture, "editor.script": script}
+    def migrate(flow: Sequence[Mapping[str, Any]]) -> list[Entry]:
+        """Return entries that a canvas has read itself, with their older nodes migrated."""
+        return FlowDocument(flow).entries()
+
+    return {"editor.migrate": migrate, "editor.picture": picture, "editor.script": script}
 
 
 def editor_questions(

@@ -15,6 +15,7 @@ from typing import Any
 from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.migrations import migrated
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.system.sqlite import Database
@@ -152,7 +153,7 @@ class RevisionStore:
         Raises:
             UnknownRevisionError: There is none of this number.
         """
-        return self._secrets.extract(self._stored(path, number), path)
+        return self._secrets.extract(migrated(self._stored(path, number)), path)
 
     def _stored(self, path: str, number: int) -> list[Entry]:
         rows = self._database.read(

@@ -16,6 +16,7 @@ from vgd_kernel.feature import feature_of, parts_of
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import CHANGE_FIELD, FlowError, NodeConfigError, Problem, rejection
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.migrations import VERSION
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.revisions.difference import MISSING, same
@@ -63,8 +64,8 @@ OPTIONS = {
 }
 """Annotation and help of the parameters that every method has besides those of its type."""
 
-PLACE = ("id", "type", "z", "x", "y", "wires")
-"""The keys of an entry that identify, position and wire it."""
+PLACE = ("id", "type", "z", "x", "y", "wires", VERSION)
+"""The keys of an entry that identify, position and wire it, and its version."""
 
 _UNREADABLE = (FlowError, AttributeError, LookupError, OverflowError, TypeError, ValueError)
 
@@ -342,15 +343,9 @@ class Signature:
         entry = complete | {
             key: value for key, value in fields.items() if key not in complete or _is_rows(value)
         }
-        entry = self._without_unused(entry)
-        left_out = ("type", *as_list(arguments.get("omit", ())))
+        left_out = ("type", VERSION, *as_list(arguments.get("omit", ())))
         entry = with_step_settings(entry | raw, self._step_settings(arguments))
         return {key: value for key, value in entry.items() if key not in left_out}
-
-    def _without_unused(self, entry: Entry) -> Entry:
-        """Leave out the `Node.added_fields` that have their defaults."""
-        unused = [key for key in self.cls.added_fields if same(entry.get(key), self.defaults[key])]
-        return {key: value for key, value in entry.items() if key not in unused}
 
     def _in_call(self, problem: Problem) -> Problem:
         """Return a problem with advice about the call, instead of the form or the flow file."""
@@ -404,7 +399,6 @@ class Signature:
         raw = {key: value for key, value in current.get("raw", {}).items() if key not in keys}
         stored = self.stored({**unchanged, **updates, "raw": raw | dict(updates.get("raw", {}))})
         before = {**self.defaults, **entry}
-        stored = {key: self.defaults[key] for key in self.cls.added_fields} | stored
         for key in (
             each.keys[0] for each in named if each in ANNOTATIONS and each.keys[0] in entry
         ):
@@ -519,7 +513,7 @@ class Signature:
             entry = self._with_tidy_rows(entry | {key: rows}, key, is_new=is_new)
             entry = self._with_written_rows(entry, key)
 
-        return self._without_unused(self._with_inactive_reset(entry, built))
+        return self._with_inactive_reset(entry, built)
 
     def _with_inactive_reset(self, entry: Entry, built: Fields) -> Entry:
         """Reset the fields without effect in the node's mode, if they would need ``raw``."""
@@ -531,7 +525,7 @@ class Signature:
             if any(present.get(mode) not in values for mode, values in conditions.items())
         }
         if inactive:
-            versions = (entry, built, self._without_unused(entry | inactive))
+            versions = (entry, built, entry | inactive)
             new, old, reset = ((self.arguments(each) or {}).get("raw", {}) for each in versions)
             if new.keys() - old.keys() - reset.keys():
                 entry = entry | {k: v for k, v in inactive.items() if k not in old}

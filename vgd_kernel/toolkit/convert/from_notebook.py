@@ -18,6 +18,7 @@ from vgd_kernel.model.document.layout import place
 from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.migrations import VERSION, version_of
 from vgd_kernel.model.registry import installed
 from vgd_kernel.toolkit.python.cell_names import CellNames, Definition, names_of
 
@@ -247,7 +248,7 @@ def _entries(
         waits = any(isinstance(node, ast.Await) for node in ast.walk(ast.parse(unit.source)))
         run_in = "loop" if waits or unit.name == PARAMETERS else "thread"
         node = {"id": id, "type": "python", "name": unit.name, "code": code, "run_in": run_in,
-                "wires": [[]]}  # fmt: skip
+                "wires": [[]], VERSION: version_of("python")}  # fmt: skip
         into[number] = id
         if len(sources) > 1:
             into[number] = f"join-{number}"

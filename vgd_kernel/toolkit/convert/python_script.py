@@ -12,6 +12,7 @@ from typing import Any
 
 from vgd_kernel.model.document.pins import without_pins
 from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.migrations import VERSION
 from vgd_kernel.model.registry import Registry, installed
 from vgd_kernel.model.revisions.difference import same
 from vgd_kernel.toolkit.builder.calls import Call, OutputRef, call_of
@@ -241,8 +242,9 @@ def _statement(chain: list[_Step], variable: str) -> str:
 
 
 def _place_arguments(step: _Step) -> list[str]:
-    plain = {key: value for key, value in step.fields.items() if is_keyword_argument(key, "self")}
-    rest = {key: value for key, value in step.fields.items() if key not in plain}
+    fields = {key: value for key, value in step.fields.items() if key != VERSION}
+    plain = {key: value for key, value in fields.items() if is_keyword_argument(key, "self")}
+    rest = {key: value for key, value in fields.items() if key not in plain}
     return [
         literal(step.entry["type"]),
         f"id={literal(step.entry['id'])}",

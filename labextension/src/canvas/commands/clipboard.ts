@@ -1,5 +1,6 @@
 /** The copy, cut and paste commands. Their shortcuts are browser events (`useClipboard`). */
 
+import { migrated } from '../../model/version.js';
 import { clipboardText } from '../../model/clipboard.js';
 import { isObject } from '../../model/entry.js';
 import { readFlowText, secretsOf } from '../../model/importFlow.js';
@@ -72,7 +73,7 @@ export function paste(scope: Scope, text: string): void {
       const hasSecrets = entries.some(entry => secretsOf(entry).length > 0);
       if (hasSecrets || (text !== lastCopied && (await needsSandbox(scope)))) {
         ui.set({ dialog: { kind: 'import', text } });
-      } else actions.paste(trusted(entries, live));
+      } else actions.paste(trusted(await migrated(entries, scope.palette, scope.host), live));
     },
     (error: unknown) => {
       live.say('warn', reasonOf(error));

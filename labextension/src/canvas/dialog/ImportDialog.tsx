@@ -18,6 +18,7 @@ import { useEditor, useSnapshot } from '../context.js';
 import { useAnswer } from '../watch/requests.js';
 import { Dialog } from './Dialog.js';
 import { AccessSection } from './AccessSection.js';
+import { migrated } from '../../model/version.js';
 import { reasonOf } from '../../model/reason.js';
 import { withSecrets } from '../../model/secrets.js';
 import type { Scope } from '../commands/command.js';
@@ -42,19 +43,21 @@ export function ImportDialog({ initial }: { readonly initial: string }): JSX.Ele
   const [choices, setChoices] = useState<ReadonlyMap<string, Choice>>(new Map());
   useEffect(() => {
     let cancelled = false;
-    readFlowText(text).then(
-      entries => {
-        if (!cancelled) setRead({ entries });
-      },
-      (error: unknown) => {
-        const reason = reasonOf(error);
-        if (!cancelled) setRead({ problem: text.trim() ? reason : '' });
-      }
-    );
+    readFlowText(text)
+      .then(entries => migrated(entries, palette, host))
+      .then(
+        entries => {
+          if (!cancelled) setRead({ entries });
+        },
+        (error: unknown) => {
+          const reason = reasonOf(error);
+          if (!cancelled) setRead({ problem: text.trim() ? reason : '' });
+        }
+      );
     return () => {
       cancelled = true;
     };
-  }, [text]);
+  }, [text, palette, host]);
   const preview = useMemo(
     () => ('entries' in read ? previewOf(read.entries, byId, palette) : null),
     [read, byId, palette]

@@ -1,5 +1,6 @@
 /** Compares two flows field by field. Mirrors `model/revisions/difference.py`. */
 
+import { VERSION } from '../version.js';
 import { canonicalKeys } from '../canonical.js';
 import { sameJson, textOf, type Entry, type Json } from '../entry.js';
 import { lineDifference, type Line } from './lines.js';
@@ -38,9 +39,8 @@ export function differences(before: readonly Entry[], after: readonly Entry[]): 
 function entryDifference(before: Entry | undefined, after: Entry): EntryDifference | null {
   if (!before) return differenceOf(after, 'added');
   if (before === after) return null;
-  const fields = canonicalKeys([...Object.keys(before), ...Object.keys(after)]).flatMap(
-    field => fieldDifference(field, before, after) ?? []
-  );
+  const keys = [...Object.keys(before), ...Object.keys(after)].filter(key => key !== VERSION);
+  const fields = canonicalKeys(keys).flatMap(field => fieldDifference(field, before, after) ?? []);
   if (fields.length === 0) return null;
   return differenceOf(
     after,

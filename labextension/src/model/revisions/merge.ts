@@ -3,6 +3,7 @@
  * rules.
  */
 
+import { VERSION } from '../version.js';
 import { canonicalKeys } from '../canonical.js';
 import { sameJson, textOf, type Entry, type Json } from '../entry.js';
 import { mergeTexts } from './lines.js';
@@ -179,7 +180,7 @@ function mergeIds(base: List, ours: List, theirs: List): List {
 
 /** An entry without its references and place, which change when others come and go. */
 function own(entry: Entry): Record<string, Json> {
-  const ignored = ['wires', ...IDS, ...PLACES];
+  const ignored = ['wires', VERSION, ...IDS, ...PLACES];
   return Object.fromEntries(Object.entries(entry).filter(([key]) => !ignored.includes(key)));
 }
 

@@ -213,11 +213,11 @@ def test_a_link_has_the_public_url():
     assert FlowHttpServer(settings).link_to("/page") == "https://plant.example/api/page"
 
 
-def test_the_new_fields_are_stored_only_when_they_are_used():
+def test_a_new_page_is_not_public_and_has_no_credentials():
     flow = Flow()
     flow.inject().ask_a_person(url="/page", id="ask")
     entry = flow["ask"].entry
-    assert entry.keys().isdisjoint({"public", "outputs", "credentials"})
+    assert (entry["public"], entry["outputs"], "credentials" in entry) == (False, 1, False)
 
 
 @pytest.mark.asyncio

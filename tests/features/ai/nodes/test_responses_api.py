@@ -174,8 +174,8 @@ def test_options_are_translated_or_omitted_with_a_warning():
     assert mock.requests[-1]["text"] == {"verbosity": "low"}
 
 
-def test_the_api_is_stored_only_if_it_is_set_and_refused_for_other_providers():
-    assert "api" not in Flow().chat_model("test").entry
+def test_the_api_is_stored_and_refused_for_other_providers():
+    assert Flow().chat_model("test").entry["api"] == ""
     assert Flow().chat_model("test", api="responses").entry["api"] == "responses"
     with serving("anthropic") as mock, flow_for(mock, "chat", api="responses").run() as run:
         assert "does not support api" in " ".join(map(str, run.engine.problems))

@@ -184,9 +184,9 @@ async def test_a_job_runs_the_validators(server, define, tmp_path):
 
 def test_validators_that_will_not_run_are_named(server, define, caplog):
     kind = define()
-    assert "code" not in step_for(server, kind, validate=False).entry
+    assert step_for(server, kind, validate=False).entry["code"] == ""
     assert not caplog.messages
-    assert "code" not in step_for(server, kind).entry
+    assert step_for(server, kind).entry["code"] == ""
     [warning] = caplog.messages
     assert "will not run: Address.<lambda>, Invoice.adds_up, Invoice.upper, tidy." in warning
 

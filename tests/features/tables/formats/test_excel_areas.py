@@ -157,7 +157,3 @@ def test_the_form_offers_the_sheets_and_the_tables():
         "sheet": ["Sheet", "Q1 'final", "*"],
         "table": ["Sales", "Bare", "Rates"],
     }
-
-
-def test_unused_fields_are_not_stored():
-    assert Flow("f").read_table("a.csv").entry.keys().isdisjoint({"table", "range"})

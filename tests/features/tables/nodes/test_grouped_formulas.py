@@ -281,18 +281,19 @@ def test_a_temporary_column_does_not_replace_one_with_its_name():
     pd.testing.assert_frame_equal(step.apply(table)[0], table.sort_values("units"))
 
 
-def test_plain_columns_are_stored_without_the_fields_for_formulas():
-    assert fields_of(lambda x: x.group_rows(col("shop"), top=col("price").quantile(1))) == {
-        "type": "group rows",
-        "name": "",
-        "by": ["shop"],
-        "summaries": [{"function": "quantile", "column": "price", "name": "top", "fraction": 1}],
-    }
+def test_plain_columns_are_stored_without_formulas():
+    fields = fields_of(lambda x: x.group_rows(col("shop"), top=col("price").quantile(1)))
+    assert (fields["by"], fields["keyFormulas"], fields["summaries"]) == (
+        ["shop"],
+        [],
+        [{"function": "quantile", "column": "price", "name": "top", "fraction": 1}],
+    )
     assert fields_of(lambda x: x.sort_rows("a", descending=True))["by"] == [
         {"column": "a", "order": "descending"}
     ]
     for add in (lambda x: x.resample("sold"), lambda x: x.pivot_table(column=col("shop"))):
-        assert not any(word in str(fields_of(add)) for word in ("xpression", "Formula"))
+        fields = fields_of(add)
+        assert not any(fields[key] for key in fields if "xpression" in key or "Formula" in key)
 
 
 @pytest.mark.parametrize(

@@ -79,7 +79,7 @@ def test_a_marker_that_a_later_step_compares_stays_text():
     assert list(renamed.filter_rows(col("country_code") == "NA").output()["units"]) == [1]
 
 
-def test_the_rules_are_stored_only_if_there_are_any_and_are_summarized():
-    assert "renameAll" not in Flow().select_columns("a").entry
+def test_the_rules_are_stored_and_summarized():
+    assert Flow().select_columns("a").entry["renameAll"] == []
     entry = Flow().select_columns(rename_all=["trim", {"prefix": "old_"}]).entry
     assert node_summary(entry, SelectColumns) == "names: trim, prefix old_"

@@ -158,8 +158,8 @@ def test_an_option_that_cannot_work_is_refused(orders, add_step, text):
         add_step(orders)
 
 
-def test_the_options_are_stored_only_when_they_are_used(orders):
+def test_the_options_are_stored_with_their_defaults(orders):
     join(orders, on="shop").group_rows("shop").flow.save("plain.flow.json")
 
     text = Path("plain.flow.json").read_text()
-    assert not any(name in text for name in ("Suffix", "keepKeys", "dropna"))
+    assert all(x in text for x in ('"rightSuffix": "_2"', '"keepKeys": false', '"dropna": false'))

@@ -177,7 +177,7 @@ def test_other_values_are_passed_by_keyword():
 def test_without_further_tables_each_wire_is_handled_by_itself():
     one, two = sources(1, 2)
     step = one.flow.gather(one, two).pipe(sizes)
-    assert step.entry.keys().isdisjoint({"tables", "namedTables"})
+    assert (step.entry["tables"], step.entry["namedTables"]) == ([], {})
     assert not Graph(step.flow.entries(), installed()).combines(step.id)
     printed = step.debug()
     assert len(one.flow.run(wait=True).messages(printed)) == 2

@@ -54,8 +54,8 @@ def test_all_conditions_of_a_filter_must_hold():
     )
 
 
-def test_one_column_is_stored_without_the_field_for_more():
-    assert "more" not in entry(c=col("a") * 2)
+def test_one_column_is_stored_without_more():
+    assert entry(c=col("a") * 2)["more"] == []
     assert entry((col("a") * 2).alias("c")) == entry(c=col("a") * 2) == entry("c", "a * 2")
 
 

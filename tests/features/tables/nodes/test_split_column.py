@@ -50,8 +50,8 @@ def test_the_spellings_of_pandas_and_polars_name_the_step():
         col("x").str.split_exact("-", 1)
 
 
-def test_only_this_action_stores_the_new_field():
-    assert "into" not in Flow().dates_and_text("x", action="trim").entry
+def test_only_this_action_fills_into():
+    assert Flow().dates_and_text("x", action="trim").entry["into"] == []
     with pytest.raises(NodeArgumentError, match="to has no effect"):
         Flow().dates_and_text("x", action="parts", into=["a"], to="b")
 

@@ -48,8 +48,7 @@ def test_an_aggregate_is_put_in_each_row_of_its_group():
     )
 
 
-def test_a_plain_step_is_stored_without_the_new_fields():
-    assert entry("rank", "price").keys().isdisjoint(Window.added_fields)
+def test_a_rank_of_a_descending_column_is_a_plain_step():
     assert Window(**entry("rank", col("price").desc())) == Window(**entry("rank", "price"))
 
 

@@ -177,8 +177,8 @@ def test_failing_on_unmatched_rows_is_refused_where_it_has_no_meaning(flow, how)
         join(flow, how=how, unmatched="fail").output()
 
 
-def test_a_join_is_stored_as_before_unless_it_fails_on_unmatched_rows(flow):
-    assert "unmatched" not in join(flow).entry
+def test_a_join_allows_unmatched_rows_by_default(flow):
+    assert join(flow).entry["unmatched"] == "allow"
 
 
 @pytest.mark.integration

@@ -15,6 +15,7 @@ from vgd_kernel.features.tables.nodes.anomaly import Anomaly
 from vgd_kernel.features.tables.nodes.forecast import Forecast
 from vgd_kernel.features.tables.time_series.backtest import Backtest
 from vgd_kernel.features.tables.time_series.stream_node import MAX_KEYS
+from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.testing import FakeContext, run_node
 
@@ -289,7 +290,8 @@ async def test_a_forecast_reads_months_and_amounts_from_text():
 @pytest.mark.parametrize(("is_old", "expected"), [(False, [90]), (True, [90, 95, 97])])
 async def test_the_first_output_has_only_normal_values(is_old, expected):
     entry = {"type": "anomaly", "threshold": 6, "noise": 0, "window": 100, "gap_s": 0}
-    node = Anomaly.load(entry if is_old else Anomaly().to_raw())
+    (stored,) = FlowDocument([{"id": "a", **(entry if is_old else Anomaly().to_raw())}])
+    node = Anomaly.load(stored)
     outcome = await run_node(node, stream([*noisy(60), 90, 95, 97]))
     assert [[msg["payload"] for msg in each] for each in outcome.outputs] == [noisy(60), expected]
     assert ("2 suppressed" in repr(outcome)) != is_old

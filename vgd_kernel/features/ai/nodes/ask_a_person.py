@@ -80,7 +80,6 @@ class AskAPerson(NodeWithCredentials):
         "token": "password",
         "password": "password",
     }
-    added_fields: ClassVar[tuple[str, ...]] = ("public", "outputs")
 
     question: str = text_field("Go on?", title="Question", description="A Mustache template.")
     options: list[str] = Field(

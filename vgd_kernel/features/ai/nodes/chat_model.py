@@ -198,7 +198,6 @@ class ChatModel(NodeWithCredentials):
         "aws_key_id": {"provider": ["bedrock"]},
         "aws_secret": {"provider": ["bedrock"]},
     }
-    added_fields: ClassVar[tuple[str, ...]] = ("api",)
 
     provider: Provider = Field(default="compatible", title="Provider")
     url: str = text_field(title="URL", description="For example, http://localhost:8080/v1.")

@@ -99,7 +99,6 @@ class StructuredOutput(RowNode, PythonCodeNode):
         },
     )
     passes_once: ClassVar[bool] = True
-    added_fields: ClassVar[tuple[str, ...]] = ("code", "sandbox")
 
     model: str = shared.model_field()
     system: str = shared.system_field()

@@ -25,6 +25,7 @@ from vgd_kernel.model import installed
 from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.model.errors import FlowError, Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.registry import stamped
 from vgd_kernel.notebook.calls import Calls
 from vgd_kernel.services.inspection.node_data import NodeData
 from vgd_kernel.services.inspection.table_view import DeferredView, TableView, is_table
@@ -116,7 +117,7 @@ async def _previews(flow: BaseFlow, draft: Draft, nodes: list[Entry], request: s
         lambda: draft.registry, LastMessages(), process_environment, list, lambda: services
     )
     tab = {"id": "assistant:tab", "type": "tab"}
-    reader = {"id": "assistant:file", "type": "read table", "z": tab["id"], "wires": []}
+    reader = stamped({"id": "assistant:file", "type": "read table", "z": tab["id"], "wires": []})
     files = [path for path in await tables.files() if _mentions(request, path.rpartition("/")[2])]
     subjects = {f"The file {path} is": {**reader, "path": path} for path in files}
     subjects |= {f"{entry['id']} sends": entry for entry in nodes}

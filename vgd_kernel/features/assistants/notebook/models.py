@@ -7,7 +7,7 @@ from typing import Any
 from vgd_kernel.features.assistants.settings import AssistantSettings
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.registry import has_type, stamped
 from vgd_kernel.settings import read_settings
 from vgd_kernel.toolkit.security.confinement import SANDBOX_TYPE
 
@@ -52,7 +52,7 @@ def model_entries(flow: FlowDocument, choice: str | Mapping[str, Any] | None) ->
 
 
 def _entry(fields: Mapping[str, Any]) -> Entry:
-    entry = {**fields, "id": "assistant:model", "type": _TYPE}
+    entry = stamped({**fields, "id": "assistant:model", "type": _TYPE})
     if key := entry.pop("key", ""):
         entry["credentials"] = {"key": key}
     return entry

@@ -13,6 +13,7 @@ from vgd_kernel.features.tables.inspection.upstream import LastMessages
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.registry import stamped
 from vgd_kernel.settings import process_environment
 from vgd_kernel.toolkit.runtime.folders import FlowFolder
 
@@ -26,7 +27,7 @@ _OBSTACLES = {
 
 def preview_file(path: str, rows: int) -> dict[str, Any]:
     """Return a file's columns and first rows, or an ``error``. A job calls this."""
-    reader = {"id": "file", "type": "read table", "z": "tab", "path": path, "wires": [[]]}
+    reader = stamped({"id": "file", "type": "read table", "z": "tab", "path": path, "wires": [[]]})
     return _preview([{"id": "tab", "type": "tab"}, reader], reader, rows)
 
 

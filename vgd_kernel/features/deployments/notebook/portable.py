@@ -16,6 +16,7 @@ from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import FunctionCodeError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.function_node import ARGUMENTS, AWAITED, FunctionNode
+from vgd_kernel.model.migrations import VERSION, version_of
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.notebook.dependencies import (
     Dependencies,
@@ -69,6 +70,7 @@ def _as_python(cls: type[FunctionNode], entry: Mapping[str, Any], *, is_tool: bo
     open_fields = config.open_fields() if is_tool and not cls.whole else ()
     return rest | {
         "type": "python",
+        VERSION: version_of("python"),
         "name": entry.get("name") or cls.spec.type,
         "code": _code(cls, values, open_fields, is_tool=is_tool),
         "outputs": len(entry.get("wires") or [[]]),

@@ -9,6 +9,7 @@ from typing import Any, Literal
 from vgd_kernel.features.deployments.device_values import DeviceValues, parse_device_values
 from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.migrations import migrated
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.secrets.intake import has_moved_secrets
@@ -325,7 +326,7 @@ def _revision(row: tuple[Any, ...]) -> Revision:
     origin, devices, models = row[9:]
     requirements = Placement(labels=json.loads(labels), **json.loads(placement))
     return Revision(
-        name, number, json.loads(flow), requirements, json.loads(environment), owner, created,
-        bool(strict), Origin.from_json(json.loads(origin)), parse_device_values(devices),
+        name, number, migrated(json.loads(flow)), requirements, json.loads(environment), owner,
+        created, bool(strict), Origin.from_json(json.loads(origin)), parse_device_values(devices),
         json.loads(models),
     )  # fmt: skip

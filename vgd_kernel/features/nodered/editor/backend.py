@@ -35,7 +35,9 @@ from vgd_kernel.toolkit.runtime.folders import FlowFolder, folder_of
 from vgd_kernel.toolkit.security.confinement import Policy
 
 _PERMISSIONS = {
-    **dict.fromkeys(("flows.get", "editor.picture", "editor.script", "run.http"), "flows.read"),
+    **dict.fromkeys(
+        ("flows.get", "editor.migrate", "editor.picture", "editor.script", "run.http"), "flows.read"
+    ),
     **dict.fromkeys(("editor.session", "palette.get"), "flows.read"),
     **dict.fromkeys(("context.list", "context.read", "value.get", "value.text"), "context.read"),
     **dict.fromkeys(("context.set", "context.delete"), "context.write"),

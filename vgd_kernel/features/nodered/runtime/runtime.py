@@ -24,6 +24,7 @@ from vgd_kernel.features.nodered.runtime.files import RuntimeFiles
 from vgd_kernel.features.nodered.runtime.typed_secrets import as_credentials, runs_on_node_red
 from vgd_kernel.model.errors import FlowInvalidError, FlowSyntaxError, VgdError
 from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.migrations import migrated
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.editor_actions import accepted
 from vgd_kernel.services.json_text import write_json
@@ -458,9 +459,9 @@ class HeldFlows:
 
     def document(self, credentials: CredentialSet) -> FlowDocument:
         """Return the flows with their credentials, as a run takes them."""
-        if not credentials.values and not credentials.referring:
-            return FlowDocument.adopt(self.by_id)
-        return FlowDocument.adopt(_by_id(credentials.give(self.entries)))
+        has_secrets = credentials.values or credentials.referring
+        entries = credentials.give(self.entries) if has_secrets else self.entries
+        return FlowDocument.adopt(_by_id(migrated(entries)))
 
 
 def _by_id(entries: Sequence[Entry]) -> dict[str, Entry]:

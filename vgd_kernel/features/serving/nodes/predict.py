@@ -97,7 +97,6 @@ class Predict(NodeWithCredentials):
             "url": hint(when={"run_in": ["service"]}),
         },
     )
-    added_fields: ClassVar[tuple[str, ...]] = ("input_column", "error_column", "probabilities")
     passes_once: ClassVar[bool] = True
     credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"token": "password"}
     credential_modes: ClassVar[CredentialModes] = {"token": {"run_in": ["service"]}}

@@ -195,13 +195,6 @@ class Sql(NodeWithCredentials):
     )
     credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"url": "password"}
     credential_modes: ClassVar[CredentialModes] = {"url": {"engine": ["server"]}}
-    added_fields: ClassVar[tuple[str, ...]] = (
-        "since",
-        "sinceStart",
-        "lookback",
-        "if_deleted",
-        "allow_mass_deletion",
-    )
     knows_senders: ClassVar[bool] = True
     knows_remote_senders: ClassVar[bool] = True
 

@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Iterator
-from typing import ClassVar, Literal
+from typing import Literal
 
 from pydantic import Field, ValidationInfo, field_validator
 
@@ -152,7 +152,6 @@ class AddColumn(TableStep):
             "more.expression": hint(widget="expression"),
         },
     )
-    added_fields: ClassVar[tuple[str, ...]] = ("more",)
 
     column: Text = text_field("result", title="New column")
     mode: Literal["calculate", "expression"] = Field(default="calculate", title="Define with")

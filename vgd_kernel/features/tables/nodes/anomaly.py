@@ -1,7 +1,6 @@
 """The anomaly node: detects outliers in a stream of numbers or in a table."""
 
 import math
-from collections.abc import Mapping
 from itertools import count
 from typing import Any, Literal
 
@@ -116,12 +115,6 @@ class Anomaly(StreamNode):
         title="Other anomalies",
         description="Messages with an anomaly that raises no alarm. A table keeps all of its rows.",
     )
-
-    @classmethod
-    def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
-        """Keep the routing of a node that was saved with all of its fields, before episodes."""
-        is_old = raw.keys() >= {"type", "threshold", "noise", "gap_s"} and "alarms" not in raw
-        return {"method": "fixed", "alarms": "value", **raw} if is_old else dict(raw)
 
     def start(self, ctx: Context) -> Receive:
         suppressed = count(1)

@@ -3,7 +3,7 @@
 import re
 from collections import Counter
 from collections.abc import Iterator
-from typing import ClassVar, Literal, get_args
+from typing import Literal, get_args
 
 from pydantic import Field
 
@@ -196,7 +196,6 @@ class DatesAndTexts(TableStep):
             "into": hint(widget="texts", when={"action": ["parts"]}),
         },
     )
-    added_fields: ClassVar[tuple[str, ...]] = ("into",)
 
     column: Text = text_field("", title="Column")
     action: Action = Field(default="period", title="Action")

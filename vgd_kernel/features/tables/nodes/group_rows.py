@@ -1,7 +1,7 @@
 """The group rows node: one row with sums, averages and counts for each group."""
 
 from collections.abc import Iterator
-from typing import ClassVar, Self
+from typing import Self
 
 from pydantic import Field, model_validator
 
@@ -88,7 +88,6 @@ class GroupRows(TableStep):
             **label_order_form(),
         },
     )
-    added_fields: ClassVar[tuple[str, ...]] = ("keyFormulas", "dropna", "orderBy", "orderLabels")
 
     by: ColumnNames = Field(default=[], title="Group by")
     key_formulas: list[KeyFormula] = Field(default=[], alias="keyFormulas", title="Calculated keys")

@@ -190,7 +190,6 @@ class JoinTables(TableStep):
     )
     matches_ids: ClassVar[bool] = True
     knows_senders: ClassVar[bool] = True
-    added_fields: ClassVar[tuple[str, ...]] = ("unmatched", "leftSuffix", "rightSuffix", "keepKeys")
 
     right: Text = text_field(
         "", title="Second table", description="The node that sends the table to join with."

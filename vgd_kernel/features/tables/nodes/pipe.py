@@ -4,7 +4,7 @@ import ast
 import asyncio
 import json
 from collections.abc import Sequence
-from typing import Any, ClassVar, Self
+from typing import Any, Self
 
 from pydantic import Field, ValidationInfo, field_validator
 
@@ -74,7 +74,6 @@ class Pipe(PythonCodeNode):
         tags=("apply", "custom", "transform", "own function", "udf"),
         form={"code": hint(), "tables": hint(widget="senders")},
     )
-    added_fields: ClassVar[tuple[str, ...]] = ("tables", "namedTables")
 
     code: str = code_field(_DEFAULT_CODE, title="Code", language="python")
     arguments: str = code_field(

@@ -1,7 +1,7 @@
 """The pivot table node: values of a column become columns, or columns become rows."""
 
 from collections.abc import Iterator
-from typing import ClassVar, Literal
+from typing import Literal
 
 from pydantic import Field
 
@@ -129,14 +129,6 @@ class PivotTable(TableStep):
             "namesTo": hint(when=_UNPIVOTS, half=True),
             "valuesTo": hint(when=_UNPIVOTS, half=True),
         },
-    )
-    added_fields: ClassVar[tuple[str, ...]] = (
-        "keyFormulas",
-        "columnExpression",
-        "valuesExpression",
-        "dropna",
-        "orderBy",
-        "orderLabels",
     )
 
     action: Literal["pivot", "unpivot"] = Field(default="pivot", title="Reshape")

@@ -159,7 +159,6 @@ class Plot(Node):
         best_for=("chart",),
     )
     always_returns: ClassVar[bool] = True
-    added_fields: ClassVar[tuple[str, ...]] = ("orderBy", "orderLabels")
     free_text_fields: ClassVar[Sequence[str]] = ("title",)
 
     kind: Kind = Field(default="line", title="Chart type")

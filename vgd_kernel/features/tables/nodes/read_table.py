@@ -218,7 +218,6 @@ class ReadTable(TableFileNode):
         **TableFileNode.credential_fields,
         "token": "password",
     }
-    added_fields: ClassVar[tuple[str, ...]] = ("table", "range")
     always_returns: ClassVar[bool] = True
     is_repeatable: ClassVar[bool] = True
     waits_after_steps: ClassVar[bool] = True

@@ -162,9 +162,6 @@ class Report(BucketNode, PageNode):
         **PageNode.credential_fields,
         **BucketNode.credential_fields,
     }
-    added_fields: ClassVar[tuple[str, ...]] = (
-        "formats", *S3_FORM, "totals", "totalColumns", "workbook", "sheetsBy", "formatCharts",
-    )  # fmt: skip
     is_repeatable: ClassVar[bool] = True
     matches_ids: ClassVar[bool] = True
     knows_senders: ClassVar[bool] = True

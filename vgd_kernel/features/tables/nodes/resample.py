@@ -1,7 +1,7 @@
 """The resample node: one row for each period of time, including periods without data."""
 
 from collections.abc import Iterator
-from typing import ClassVar, Literal
+from typing import Literal
 
 from pydantic import Field
 
@@ -82,7 +82,6 @@ class Resample(TableStep):
             ),
         },
     )
-    added_fields: ClassVar[tuple[str, ...]] = ("keyFormulas", "dropna")
 
     column: Text = text_field("", title="Time column")
     period: Literal["second", "minute", "hour", "day", "week", "month", "quarter", "year"] = Field(

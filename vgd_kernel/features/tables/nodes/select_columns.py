@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any, ClassVar, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 from pydantic import Field
 
@@ -134,7 +134,6 @@ class SelectColumns(TableStep):
             "renameAll.to": hint(when={"rule": ["replace"]}, half=True),
         },
     )
-    added_fields: ClassVar[tuple[str, ...]] = ("renameAll",)
 
     action: Literal["keep", "drop", "front"] = Field(default="keep", title="Selected columns")
     columns: ColumnNames = Field(default=[], title="Columns")

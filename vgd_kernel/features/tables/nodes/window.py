@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 from dataclasses import replace
-from typing import ClassVar, Literal
+from typing import Literal
 
 from pydantic import Field
 
@@ -124,7 +124,6 @@ class Window(TableStep):
             "to": hint(when={"function": [name for name in _LABELS if name != "top"]}),
         },
     )  # fmt: skip
-    added_fields: ClassVar[tuple[str, ...]] = ("expression", "descending", "keyFormulas")
 
     function: Function = Field(default="rank", title="Function")
     column: Text = text_field("", title="Column")

@@ -179,15 +179,6 @@ class WriteTable(TableFileNode):
         browse={"path": Browse("new"), "template": Browse("file")},
     )
     always_returns: ClassVar[bool] = True
-    added_fields: ClassVar[tuple[str, ...]] = (
-        "keys",
-        "warnOfEscapes",
-        "formats",
-        "dateFormat",
-        "template",
-        "ifDeleted",
-        "allowMassDeletion",
-    )
 
     path: Text = text_field(
         title="File", description="For example, result.xlsx or sales-{date}.csv."

@@ -26,7 +26,7 @@ KEY_FORMULAS_FORM = {
 
 
 class ExpressionRow(Item):
-    """A row that is stored without ``expression`` unless it was given one, as older flows are."""
+    """A row that is stored without ``expression`` unless it was given one."""
 
     @model_serializer(mode="wrap")
     def _without_empty(self, handler: SerializerFunctionWrapHandler) -> dict[str, Any]:

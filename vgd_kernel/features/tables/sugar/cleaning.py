@@ -99,7 +99,7 @@ def _row_of(value: Any, row_class: type[Item]) -> dict[str, Any]:
         )
     row: dict[str, Any] = rows_of(row_class)[1]([value])[0]
     if isinstance(value, str):
-        row.pop("more", None)  # earlier versions stored this row without it
+        row.pop("more", None)  # a rule that is only a name has no further arguments
     return row
 
 

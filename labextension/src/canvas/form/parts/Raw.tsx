@@ -1,5 +1,6 @@
 /** Edits an entry's fields as JSON when its type is not installed or its schema is invalid. */
 
+import { VERSION } from '../../../model/version.js';
 import { useState, type JSX } from 'react';
 import { isObject, typedText, type Entry, type Json } from '../../../model/entry.js';
 import { parseWithoutRounding } from '../../../model/exactJson.js';
@@ -9,7 +10,21 @@ import { useForm, type Draft, type FormPart, type PartProps } from '../form.js';
 import { reasonOf } from '../../../model/reason.js';
 
 /** Fields that the editor manages. */
-const PLACE = new Set(['id', 'type', 'z', 'g', 'x', 'y', 'w', 'h', 'wires', 'd', 'l', 'vgd']);
+const PLACE = new Set([
+  'id',
+  'type',
+  'z',
+  'g',
+  'x',
+  'y',
+  'w',
+  'h',
+  'wires',
+  'd',
+  'l',
+  'vgd',
+  VERSION
+]);
 
 /** The draft key for a JSON error. No flow file has this key. */
 const UNREAD = '\u0000unread';

@@ -1,5 +1,6 @@
 /** The jobs and deployments that run a saved copy of a flow; see `vgd_kernel/notebook/change_detection.py`. */
 
+import { VERSION } from '../../../model/version.js';
 import { isObject, textOf, type Entry, type Json } from '../../../model/entry.js';
 
 export interface Copy {
@@ -20,7 +21,7 @@ export interface Copy {
   readonly formerName?: string;
 }
 
-const LAYOUT = new Set(['x', 'y', 'w', 'h']);
+const LAYOUT = new Set(['x', 'y', 'w', 'h', VERSION]);
 
 export function parseCopies(data: unknown): Copy[] {
   return (Array.isArray(data) ? data : []).filter(isObject).map(row => ({

@@ -51,7 +51,7 @@ class FormField(Item):
 
     @model_serializer(mode="wrap")
     def _without_empty(self, handler: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        """Store ``multiple`` only if it was set, so that older flows stay as they are."""
+        """Store ``multiple`` only if it was set."""
         dumped = {key: value for key, value in handler(self).items() if value is not None}
         if "multiple" not in self.model_fields_set:
             dumped.pop("multiple", None)

@@ -8,7 +8,7 @@
 import type { IRenderMime } from '@jupyterlab/rendermime-interfaces';
 import type { IRenderMimeRegistry } from '@jupyterlab/rendermime';
 import { textOf } from '../../model/entry.js';
-import { pictureOf, WIDGET_MIME } from './savedFlow.js';
+import { pictureOf, WIDGET_MIME } from '../output/savedFlow.js';
 
 /** The start of a flow's Python `repr`. */
 const FLOW_TEXT = '<Flow "';

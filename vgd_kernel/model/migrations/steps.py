@@ -1,0 +1,114 @@
+"""The migrations of nodes. Once one is released, it never changes."""
+
+from collections.abc import Callable, Mapping
+from types import MappingProxyType
+from typing import Any, NamedTuple
+
+Fields = Mapping[str, Any]
+
+
+class Migration(NamedTuple):
+    """Takes the nodes of a type to the version ``number``.
+
+    Attributes:
+        adds: The fields that older nodes may lack, with the values that keep their meaning.
+        rewrite: Returns the fields to set. It takes the node, in which any field may be missing,
+            and the stored entries by ID. These lack the rest of the flow if the node was pasted or
+            drawn. A string names a function in the ``migrations`` module of the type's feature.
+    """
+
+    number: int
+    type: str
+    adds: Fields = MappingProxyType({})
+    rewrite: Callable[[Fields, Mapping[str, Fields]], Fields] | str | None = None
+
+
+def _without_episodes(entry: Fields, flow: Mapping[str, Fields]) -> Fields:
+    """Keep the routing of an *anomaly* node that was saved with all fields, before episodes."""
+    if entry.keys() >= {"threshold", "noise", "gap_s"} and "alarms" not in entry:
+        return {"method": entry.get("method", "fixed"), "alarms": "value"}
+    return {}
+
+
+_FORMULAS = "unambiguous_formulas"
+
+MIGRATIONS = (
+    Migration(1, "anomaly", rewrite=_without_episodes),
+    Migration(1, "add column", {"more": []}, _FORMULAS),
+    Migration(1, "ask a person", {"public": False, "outputs": 1}),
+    Migration(1, "chat model", {"api": ""}),
+    Migration(1, "dates and texts", {"into": []}),
+    Migration(1, "filter rows", rewrite=_FORMULAS),
+    Migration(
+        1,
+        "group rows",
+        {"keyFormulas": [], "dropna": False, "orderBy": "", "orderLabels": ""},
+        _FORMULAS,
+    ),
+    Migration(
+        1,
+        "join tables",
+        {"unmatched": "allow", "leftSuffix": "", "rightSuffix": "_2", "keepKeys": False},
+    ),
+    Migration(1, "pipe", {"tables": [], "namedTables": {}}),
+    Migration(
+        1,
+        "pivot table",
+        {
+            "keyFormulas": [],
+            "columnExpression": "",
+            "valuesExpression": "",
+            "dropna": False,
+            "orderBy": "",
+            "orderLabels": "",
+        },
+        _FORMULAS,
+    ),
+    Migration(1, "plot", {"orderBy": "", "orderLabels": ""}),
+    Migration(1, "predict", {"input_column": "", "error_column": "", "probabilities": False}),
+    Migration(1, "read table", {"table": "", "range": ""}),
+    Migration(
+        1,
+        "report",
+        {
+            "formats": [],
+            "endpoint": "",
+            "region": "",
+            "ownKeys": False,
+            "totals": False,
+            "totalColumns": [],
+            "workbook": "",
+            "sheetsBy": "",
+            "formatCharts": False,
+        },
+    ),
+    Migration(1, "resample", {"keyFormulas": [], "dropna": False}, _FORMULAS),
+    Migration(1, "select columns", {"renameAll": []}),
+    Migration(1, "sort rows", rewrite=_FORMULAS),
+    Migration(
+        1,
+        "sql",
+        {
+            "since": "",
+            "sinceStart": "",
+            "lookback": 0,
+            "if_deleted": "keep",
+            "allow_mass_deletion": False,
+        },
+    ),
+    Migration(1, "structured output", {"code": "", "sandbox": ""}),
+    Migration(1, "window", {"expression": "", "descending": True, "keyFormulas": []}, _FORMULAS),
+    Migration(
+        1,
+        "write table",
+        {
+            "keys": [],
+            "warnOfEscapes": True,
+            "formats": [],
+            "dateFormat": "",
+            "template": "",
+            "ifDeleted": "keep",
+            "allowMassDeletion": False,
+        },
+    ),
+)
