@@ -34,7 +34,7 @@ OWNER_OPERATIONS = ("case", "ratings")
 _BUSY = "A response is still being generated in this conversation. Wait for it, or stop it."
 _IMAGE = re.compile(r"data:image/(?:png|jpeg|gif|webp);base64,")
 _SIGNATURES = (b"\x89PNG", b"\xff\xd8\xff", b"GIF8", b"RIFF")
-_TYPES = {"str": (str,), "bool": (bool,), "int": (int,), "float": (int, float)}
+_TYPES = {str: (str,), bool: (bool,), int: (int,), float: (int, float)}
 
 
 class ChatBackend:
@@ -59,7 +59,7 @@ class ChatBackend:
             for key, value in args.items():
                 kind = signature.parameters[key].annotation
                 if type(value) not in _TYPES[kind]:
-                    raise FlowError(f"{name}: {key} is {value!r:.60}; expected a {kind}.")
+                    raise FlowError(f"{name}: {key} is {value!r:.60}; expected a {kind.__name__}.")
             texts = {key: well_formed(text) for key, text in args.items() if isinstance(text, str)}
             return await method(**args | texts)
 
