@@ -5,5 +5,5 @@ dependencies:
   - python=3.14
   - nodejs=26
   - jupyterlab>=4.6,<5
-  - ipykernel>=7.1,<8
+  - ipykernel>=7.4,<8
   - pip

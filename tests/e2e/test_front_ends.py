@@ -62,7 +62,7 @@ def newest(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def oldest(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    packages = ("jupyterlab==4.2.0", "notebook==7.2.0", "anywidget==0.9.13", "ipykernel<7", "voila")
+    packages = ("jupyterlab==4.2.0", "notebook==7.2.0", "anywidget==0.9.13", "voila")
     return environment_with(tmp_path_factory.mktemp("oldest"), *packages)
 
 

@@ -32,7 +32,7 @@ TEST_TOOLS = (
 )  # fmt: skip
 
 KERNEL_TESTS = """
-    install/in_old_kernel.py notebook/test_widget.py notebook/test_ydoc.py notebook/test_ysync.py
+    notebook/test_widget.py notebook/test_ydoc.py notebook/test_ysync.py
     integration/test_running.py::test_a_notebook_leaves_results_files_log_and_record_in_its_folder
     integration/test_running.py::test_cancelling_ends_the_kernel_and_what_it_started
 """
@@ -78,11 +78,10 @@ LOWEST = {
 }
 """Extras and their tests. In one environment, they would raise each other's lower bounds."""
 
-_DATA = "numpy==2.3.2 pandas==2.3.3 plotly==5.24.1 anywidget==0.9.13 jupyterlab==4.2.5"
+_DATA = "numpy==2.3.3 pandas==3.1.0 plotly==5.24.1 anywidget==0.9.13 jupyterlab==4.2.5"
 EXISTING = {
-    "older": f"{_DATA} ipykernel==6.17.1 ipython==7.34.0 ipywidgets==7.7.1 jupyter-server==2.14.0 "
-    "jupyter-client==8.6.0 traitlets==5.7.1",
-    "newer": f"{_DATA} ipykernel==6.29.5 ipython==8.27.0 ipywidgets==8.1.2 jupyter-server==2.14.1",
+    "older": f"{_DATA} ipython==7.34.0 ipywidgets==7.7.1 jupyter-server==2.14.0 traitlets==5.7.1",
+    "newer": f"{_DATA} ipython==8.27.0 ipywidgets==8.1.2 jupyter-server==2.14.1",
 }
 OLDER_STACK = f"{_DATA} scipy==1.16.1 pyarrow==22.0.0 dask[dataframe]==2024.8.0"
 
@@ -160,8 +159,7 @@ def test_an_existing_environment_keeps_its_versions_and_works(name, wheel, tmp_p
     install(programs, wheel)
     assert frozen(programs) >= {*EXISTING[name].split()}
     run_main_job(programs, tmp_path)
-    in_browser = "e2e/test_first_notebook.py::test_the_canvas_answers_while_a_cell_runs"
-    run_tests(programs, f"{KERNEL_TESTS} {in_browser}")
+    run_tests(programs, KERNEL_TESTS)
 
 
 def test_the_newest_versions_work_beside_other_extensions(wheel, tmp_path):
@@ -181,7 +179,7 @@ def test_an_older_stack_keeps_numpy_parquet_and_dask(installer, wheel, tmp_path)
         call(programs / "pip", "install", "-q", f"{wheel}[guide]", cwd=tmp_path)
     else:
         install(programs, f"{wheel}[guide]")
-    assert frozen(programs) >= {"numpy==2.3.2", "pandas==2.3.3", "jupyterlab==4.2.5"}
+    assert frozen(programs) >= {"numpy==2.3.3", "pandas==3.1.0", "jupyterlab==4.2.5"}
     own_code = "import dask.dataframe, pandas; pandas.DataFrame({'a': [1]}).to_parquet()"
     call(programs / "python", "-c", own_code, cwd=tmp_path)
     run_main_job(programs, tmp_path)

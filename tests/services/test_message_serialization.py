@@ -13,7 +13,6 @@ import pytest
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.services.message_serialization import APART_BYTES, Packer, Unpacker, join
-from vgd_kernel.services.tables.arrow import from_arrow, to_arrow
 from vgd_kernel.services.tables.columns import put_together
 from vgd_kernel.toolkit.js.kinds import BigInt, ObjectValue
 from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse
@@ -184,12 +183,6 @@ def test_what_cannot_travel_is_named(value, reason):
 def test_a_message_over_the_limit_says_how_large_it_is():
     with pytest.raises(MessageError, match=r"is 20,01. bytes, .* carries at most 10,000"):
         travel(b"x" * 20_000, max_bytes=10_000)
-
-
-def test_text_columns_of_pandas_3_are_read_by_older_versions_too():
-    parts, stream = to_arrow(pd.DataFrame({"k": ["a", None]}))
-    parts[3] = [{"str": 0}]
-    assert from_arrow(parts, stream)["k"].fillna("empty").tolist() == ["a", "empty"]
 
 
 def test_a_javascript_map_keeps_its_entries():

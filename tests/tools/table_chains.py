@@ -279,9 +279,6 @@ def assert_as_reference(
     for step, others in links:
         table, own = step.apply(table, *others)
         warnings += [own] if own else []
-    if pd.__version__.startswith("2."):  # an object column without values is not known to be text
-        texts = result.frame.select_dtypes("string")
-        table = table.astype({name: "string" for name in texts if not table[name].count()})
     frames = (_with_none(_with_short_fractions(each)) for each in (result.frame, table))
     pd.testing.assert_frame_equal(next(frames), next(frames), rtol=1e-13, atol=1e-13)
     exact = [name for name in table if table[name].dtype.kind in "iu"]

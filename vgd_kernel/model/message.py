@@ -194,10 +194,8 @@ def copy_table(table: Any, copy_cell: Callable[[Any], Any]) -> Any:
 
 
 def _is_lazy_table(value: Any) -> bool:
-    """Return whether a value is a copy-on-write DataFrame, as in pandas 3 and later."""
-    pandas = sys.modules.get("pandas")
-    is_frame = type(value) is getattr(pandas, "DataFrame", None)
-    return is_frame and not getattr(pandas, "__version__", "2.").startswith("2.")
+    """Return whether a value is a DataFrame, whose columns pandas copies on write."""
+    return type(value) is getattr(sys.modules.get("pandas"), "DataFrame", None)
 
 
 Copier = Callable[[], Any]

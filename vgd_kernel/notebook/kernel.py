@@ -5,7 +5,6 @@ from typing import Any
 
 from ipykernel.ipkernel import IPythonKernel
 from ipykernel.kernelapp import IPKernelApp
-from ipykernel.kernelspec import get_kernel_dict
 
 import vgd_kernel
 from vgd_kernel.system.patches import defer_iri_grammar
@@ -29,18 +28,6 @@ class VgdKernelApp(IPKernelApp):
     def initialize(self, argv: Any = None) -> None:
         self.extra_extensions: list[str] = [*self.extra_extensions, "vgd_kernel"]
         super().initialize(argv)
-
-    def load_connection_info(self, info: Any) -> None:
-        """Refuse encryption if ipykernel would ignore it; the client would wait forever."""
-        if (
-            info.get("curve_secretkey")
-            and "supported_encryption" not in get_kernel_dict()["metadata"]
-        ):
-            raise SystemExit(
-                "This version of ipykernel cannot encrypt its connections. Upgrade ipykernel, or "
-                "turn off transport_encryption in Jupyter's configuration."
-            )
-        super().load_connection_info(info)
 
 
 def launch() -> None:

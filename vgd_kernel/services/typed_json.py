@@ -95,8 +95,8 @@ def _write_other(value: Any, *, truncate: bool) -> Any:
     home = type(value).__module__.partition(".")[0]
     if isinstance(value, (datetime.datetime, datetime.date, datetime.time)):
         kind = "Timestamp" if home == "pandas" else type(value).__name__
-        tzinfo = getattr(value, "tzinfo", None)  # pandas 2 has those of pytz
-        zone = getattr(tzinfo, "key", "") or getattr(tzinfo, "zone", "") or ""
+        tzinfo = getattr(value, "tzinfo", None)
+        zone = getattr(tzinfo, "key", "") or getattr(tzinfo, "zone", "") or ""  # or of pytz
         return {MARK: kind, "text": value.isoformat(), "zone": zone}
     if type(value) is datetime.timedelta:
         return {MARK: "timedelta", "parts": [value.days, value.seconds, value.microseconds]}

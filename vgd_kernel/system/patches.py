@@ -14,10 +14,10 @@ import re
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, suppress
-from contextvars import ContextVar, copy_context
+from contextvars import ContextVar
 from functools import cache, partial, update_wrapper, wraps
 from importlib.util import find_spec
 from pathlib import Path
@@ -82,9 +82,6 @@ class Scope:
 
 runs = Scope()
 """Held by every run, and by every thread while it is in a flow's folder."""
-
-canvases = Scope()
-"""Held by every canvas of a kernel, until it is closed."""
 
 process = Scope(users=1)
 """Never released; for servers, workers and jobs, whose processes belong to VisualGridDev."""
@@ -623,42 +620,6 @@ def inherited_by_threads(variable: ContextVar[Any], read: Callable[[], Any]) -> 
     with (
         _replaced(threading.Thread, "start", start_with_value),
         _replaced(ThreadPoolExecutor, "submit", submit_with_value),
-    ):
-        yield
-
-
-@contextmanager
-def control_channel_comms(kernel: Any, is_control_message: ContextVar[bool]) -> Iterator[None]:
-    """Accept comm messages on a kernel's control channel, which has its own thread, as Spyder does.
-
-    Condition: a canvas is open in ipykernel 6. Reason: that version has no subshells, so the
-    canvas would wait for the running cell. It needs this between runs too, to start the next one.
-    """
-    publish_status, open_comm = kernel._publish_status, kernel.shell_handlers["comm_open"]
-    openings: dict[str, Mapping[str, Any]] = {}
-
-    def open_once(stream: Any, identities: Any, message: Mapping[str, Any]) -> None:
-        # a page opens on both channels, because a restarted kernel answers only on the shell's
-        content = message["content"]
-        is_ours = content["target_name"].startswith("vgd.")
-        if not is_ours or openings.setdefault(content["comm_id"], content) is content:
-            open_comm(stream, identities, message)
-
-    def receive(stream: Any, identities: Any, message: Mapping[str, Any]) -> None:
-        context = copy_context()
-        context.run(is_control_message.set, True)
-        context.run(kernel.comm_manager.comm_msg, stream, identities, message)
-
-    def publish_other_status(status: str, channel: str, parent: Any = None) -> None:
-        # after "idle", the server could cull a kernel whose cell is still running
-        if channel != "control" or kernel.get_parent(channel).get("msg_type") not in handlers:
-            publish_status(status, channel, parent)
-
-    handlers = {"comm_open": open_once, "comm_msg": receive}
-    with (
-        _replaced(kernel, "_publish_status", publish_other_status),
-        _replaced(kernel, "control_handlers", kernel.control_handlers | handlers),
-        _replaced(kernel, "shell_handlers", kernel.shell_handlers | {"comm_open": open_once}),
     ):
         yield
 

@@ -13,9 +13,7 @@ from nodered_cases.__main__ import run_cases
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.services import FlowLimits
-from vgd_kernel.services.nodejs.executable import find_nodejs
 from vgd_kernel.services.nodejs.functions.factory import FunctionSidecarFactory
 from vgd_kernel.testing.engines import engines
 from vgd_kernel.toolkit.js.sidecar import FALLBACK_MODULES, Sidecars
@@ -132,22 +130,6 @@ async def test_under_a_sandbox_slow_cryptography_is_ended_with_its_process():
     assert await run.idle(60)
     await run.stop()
     assert ["its sandbox was terminated" in error for error in errors] == [True]
-
-
-@pytest.mark.integration
-@pytest.mark.asyncio
-async def test_an_older_nodejs_is_used_only_for_code_without_restrictions(tmp_path):
-    program = tmp_path / "node"
-    program.write_text(
-        f'#!/bin/sh\n[ "$1" = --version ] && echo v18.19.0 || exec {find_nodejs().path} "$@"\n'
-    )
-    program.chmod(0o755)
-    func = "msg.payload = http.STATUS_CODES[404]; return msg;"
-    assert await play(func, "http", node=str(program)) == "Not Found"
-    assert "is version 18.19.0" in await play(func, "http", node=str(program), files=False)
-    assert "is version 18.19.0" in await play(func, "http", node=str(program), confined=True)
-    with pytest.raises(PlatformError, match=r"is version 18\.19\.0"):
-        FunctionSidecarFactory(str(program), may_use_network=False).check(restricted=False)
 
 
 @pytest.mark.integration

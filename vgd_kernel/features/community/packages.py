@@ -23,7 +23,6 @@ DESCRIBE_S = 60.0
 """The timeout for all forms of one package. Each of their scripts gets one second."""
 
 _DESCRIBE = SCRIPTS / "describe.js"
-_HAS_PERMISSIONS = (22, 13)
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,7 +94,7 @@ def read_only(
     nodejs = installation.nodejs()
     roots = {path for path in readable if not any(other in path.parents for other in readable)}
     allowed = (f"--allow-fs-read={path}" for path in roots)
-    options = ("--permission", *allowed) if nodejs.version >= _HAS_PERMISSIONS else ()
+    options = ("--permission", *allowed)
     try:
         result = run((nodejs.path, *options, *arguments), timeout_s=DESCRIBE_S)
         result.check_returncode()

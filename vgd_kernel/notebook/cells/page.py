@@ -11,7 +11,6 @@ from typing import Any
 from uuid import uuid4
 
 from vgd_kernel.notebook.cells.program import Span
-from vgd_kernel.notebook.comms import comm_manager, create_comm
 from vgd_kernel.notebook.drawn.notebook import Cell
 
 COMM_ID = "vgd.cells"
@@ -41,12 +40,16 @@ class Page:
 
     def write(self, cells: Cells, *, on_refusal: Callable[[], None]) -> None:
         """Have the page write an edit that was made from Python. It answers by opening a comm."""
+        from comm import get_comm_manager
+
         token = uuid4().hex
         _unconfirmed[token] = on_refusal
-        comm_manager().register_target(COMM_ID, _answered)
+        get_comm_manager().register_target(COMM_ID, _answered)
         self._send(token=token, cells=cell_changes(cells))
 
     def _send(self, **data: Any) -> None:
+        from comm import create_comm
+
         address = {"page": self.id, "session": self.session}
         create_comm(comm_id=COMM_ID, primary=False).send(address | data)
 

@@ -26,7 +26,6 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel._dataclasses import dataclass
-from vgd_kernel.notebook.comms import is_control_message
 from vgd_kernel.notebook.front_ends import voila_notebook_name
 from vgd_kernel.notebook.server_execution import is_interactive
 from vgd_kernel.settings import whole_environment
@@ -144,7 +143,7 @@ def kernel_id() -> str:
 def running_cell() -> Cell | None:
     """Return the cell that is executed now, None outside of cells."""
     parent = getattr(notebook_shell(), "parent_header", None)
-    if not isinstance(parent, Mapping) or is_control_message.get():
+    if not isinstance(parent, Mapping):
         return None
     header, content = parent.get("header") or {}, parent.get("content") or {}
     if header.get("msg_type") != "execute_request":

@@ -22,7 +22,6 @@ from weakref import WeakSet
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import document_lock
-from vgd_kernel.notebook.comms import create_comm
 from vgd_kernel.notebook.drawn.claims import Claimant, Ownership
 from vgd_kernel.notebook.drawn.contents import Contents
 from vgd_kernel.notebook.drawn.drafts import Delivery, Draft, read_drafts, write_draft
@@ -508,6 +507,8 @@ _sent: dict[tuple[str, str], Record] = {}
 
 def send_record(origin: Mapping[str, Any], record: Record, *, save: bool = False) -> None:
     """Have the page store a record; with ``save``, it also saves the notebook."""
+    from comm import create_comm
+
     _sent[str(origin.get("page")), record.key] = record
     data = {"session": origin["session"], "record": record.to_json(), "save": save}
     create_comm(comm_id=COMM_ID, primary=False).send(data)

@@ -70,19 +70,19 @@ class NodeJs:
         return {**plain, **headers, "PATH": path}
 
 
-def find_nodejs(named: str = "", oldest: tuple[int, ...] = OLDEST) -> NodeJs:
+def find_nodejs(named: str = "") -> NodeJs:
     """Return the named Node.js, or else the wheel's, or else the one on PATH.
 
     The wheel's is found without starting it; any other is run once to get its version.
 
     Raises:
-        NoNodeJsError: None was found, or it is older than ``oldest``.
+        NoNodeJsError: None was found, or it is older than `OLDEST`.
     """
     if not named and (bundled := _from_wheel()) is not None:
         return bundled
     program = shutil.which(str(Path(named).expanduser()) if named else "node")
     version = _version(program, Path(program).stat().st_mtime_ns) if program else ()
-    if program and version >= oldest:
+    if program and version >= OLDEST:
         return NodeJs(Path(program).absolute(), version)
     if version:
         seen = f"{program} is version {'.'.join(map(str, version))}"

@@ -93,7 +93,7 @@ def _to_array(series: Any) -> tuple[str, Any]:
                 return ("object", array) if array.to_pylist() == series.tolist() else ("", None)
             if len(holes) > 1 or inferred != "string":
                 return "", None
-            texts = pyarrow.array(series, pyarrow.large_string())  # those of pandas before 3
+            texts = pyarrow.array(series, pyarrow.large_string())
             return _TEXTS_WITH_NAN if float in holes else "object", texts
         name = _ARROW if isinstance(kind, pandas.ArrowDtype) else str(kind)
         return name, pyarrow.array(series)
@@ -106,8 +106,6 @@ def _to_series(kind: str, array: Any, memory: Any, address: int) -> Any:
     import numpy
     import pandas
 
-    if kind == "str" and not isinstance(pandas.api.types.pandas_dtype(kind), pandas.StringDtype):
-        kind = _TEXTS_WITH_NAN  # the sender has pandas 3, whose text dtype pandas 2 lacks
     if kind == "category" or (kind.startswith("datetime64") and "," in kind):
         return array.to_pandas().copy()  # Arrow's type says it all
     if kind in ("object", _TEXTS_WITH_NAN):

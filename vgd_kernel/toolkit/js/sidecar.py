@@ -71,8 +71,8 @@ class ConfinedSidecar(Sidecar, Protocol):
 class Sidecars(Protocol):
     """The service that creates sidecars. The function nodes of a run request it once."""
 
-    def check(self, *, restricted: bool = True) -> None:
-        """Check that Node.js is installed. An older version suffices for unrestricted code.
+    def check(self) -> None:
+        """Check that Node.js is installed.
 
         Raises:
             PlatformError: It is missing. The message says how to install it.

@@ -132,7 +132,7 @@ def exact_duration(seconds: float, units: Sequence[str]) -> tuple[float, str]:
 
 
 def zone_name(zone: tzinfo) -> str:
-    """Return a name that pandas accepts; the fixed offsets of pytz, in pandas 2, have none."""
+    """Return a name that pandas accepts; the fixed offsets of pytz have none."""
     if str(zone).startswith("pytz.") and (offset := zone.utcoffset(None)) is not None:
         zone = timezone(offset)
     return str(zone)

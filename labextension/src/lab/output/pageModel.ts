@@ -5,7 +5,7 @@
  * code from the kernel.
  */
 
-import { KernelMessage, type Kernel } from '@jupyterlab/services';
+import type { Kernel, KernelMessage } from '@jupyterlab/services';
 import type { JSONObject } from '@lumino/coreutils';
 import { isObject } from '../../model/entry.js';
 import type { WidgetModel } from '../../widget/model.js';
@@ -32,8 +32,6 @@ export class PageModel implements WidgetModel {
   private readonly comm: ThreadedComm;
   /** The kernel has this comm; false after a restart. */
   private isOpen = false;
-  /** A kernel without subshells reads only this channel while a cell runs (`notebook/comms.py`). */
-  private usesControl = false;
   /** Messages that are queued until the comm is open. */
   private early: (() => void)[] | null = [];
   private readonly traits = new Map<string, unknown>();
@@ -62,12 +60,6 @@ export class PageModel implements WidgetModel {
     if (this.comm.isDisposed) return;
     this.comm.open({ widget });
     this.isOpen = true;
-    this.usesControl = widget.endsWith('-control');
-    if (this.usesControl) this.sendControl('comm_open', { widget });
-    else this.sendEarly();
-  }
-
-  private sendEarly(): void {
     const early = this.early ?? [];
     this.early = null;
     for (const send of early) send();
@@ -95,23 +87,10 @@ export class PageModel implements WidgetModel {
 
   send(content: unknown, _callbacks?: unknown, buffers: ArrayBuffer[] = []): void {
     const send = (): void => {
-      if (this.usesControl) this.sendControl('comm_msg', content as JSONObject, buffers);
-      else this.comm.send(content as JSONObject, undefined, buffers);
+      this.comm.send(content as JSONObject, undefined, buffers);
     };
     if (this.early) this.early.push(send);
     else send();
-  }
-
-  private sendControl(type: string, data: JSONObject, buffers: ArrayBuffer[] = []): void {
-    const message = KernelMessage.createMessage<KernelMessage.ICommOpenMsg<'shell'>>({
-      msgType: type as 'comm_open',
-      channel: 'shell',
-      session: this.kernel.clientId,
-      content: { comm_id: this.comm.commId, target_name: TARGET, data },
-      buffers
-    });
-    const control = { ...message, channel: 'control' } as unknown as KernelMessage.IControlMessage;
-    this.kernel.sendControlMessage(control).dispose(); // neither a reply nor a status follows
   }
 
   private onStatus(_kernel: unknown, status: string): void {
@@ -124,7 +103,6 @@ export class PageModel implements WidgetModel {
       this.emit('msg:custom', data, buffers);
       return;
     }
-    this.sendEarly(); // the comm is open, on whichever channel came first
     const traits = isObject(data['traits']) ? data['traits'] : {};
     for (const [name, value] of Object.entries(traits)) {
       this.traits.set(name, value);

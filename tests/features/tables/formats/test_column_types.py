@@ -11,7 +11,6 @@ from table_calls import read_files, stored
 from vgd_kernel import Flow
 from vgd_kernel.features.tables.formats.options import Options, Reading, TableError
 from vgd_kernel.features.tables.formats.reader import read_table
-from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import installed
 
 pytestmark = pytest.mark.usefixtures("in_empty_folder")
@@ -101,9 +100,5 @@ def test_the_type_day_gives_each_row_its_local_day() -> None:
 @pytest.mark.exhaustive
 def test_milliseconds_are_read_as_times():
     table, fields = pd.DataFrame({"t": [1704067200000]}), {"column": "t", "action": "read"}
-    as_seconds = step("dates and texts", order="seconds", **fields)
-    if pd.__version__.startswith("2."):  # it has no such year
-        with pytest.raises(FieldError, match='"t" contains "1704067200000"'):
-            as_seconds.apply(table)
     result, warnings = step("dates and texts", order="milliseconds", **fields).apply(table)
     assert (result["t"][0], warnings) == (pd.Timestamp("2024-01-01"), [])

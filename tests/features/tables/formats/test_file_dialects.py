@@ -211,8 +211,7 @@ def test_a_cell_that_spans_rows_is_the_value_of_each(tmp_path: Path) -> None:
 
 
 def test_json_in_its_shapes(tmp_path: Path) -> None:
-    table = TABLE.astype({"count": object})  # pandas 2 writes nullable integers as floats
-    rows = json.loads(table.to_json(orient="records", date_format="iso"))
+    rows = json.loads(TABLE.to_json(orient="records", date_format="iso"))
     shapes = {
         "answer": {"count": 20, "result": {"items": rows}},
         "columns": {name: [row[name] for row in rows] for name in NAMES},
@@ -221,7 +220,7 @@ def test_json_in_its_shapes(tmp_path: Path) -> None:
         (tmp_path / "t.json").write_text(json.dumps(value), "utf-8-sig")
         same(tmp_path / "t.json", name)
     for orient in ("split", "columns"):
-        table.to_json(tmp_path / "t.json", orient=orient, date_format="iso")
+        TABLE.to_json(tmp_path / "t.json", orient=orient, date_format="iso")
         same(tmp_path / "t.json", "columns")
     nested = read_table(b'[{"at": {"city": "Bonn"}, "tags": [1]}]', Options()).frame
     assert nested.to_dict("records") == [{"tags": [1], "at.city": "Bonn"}]

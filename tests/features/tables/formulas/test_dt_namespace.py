@@ -18,7 +18,7 @@ TIME_CODES = "%H %k %I %l %M %S %p %P %R %T %r %c %s %f %.f %.3f %6f %-H"
 
 
 def moments(seed):
-    """Return a table with random times from 1910 to 2036, whose zones pandas 2 knows too."""
+    """Return a table with random times from 1910 to 2036."""
     rng = random.Random(seed)
     start = datetime.datetime.fromisoformat("1910-01-01")
     times = [

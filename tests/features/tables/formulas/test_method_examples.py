@@ -7,7 +7,6 @@ import re
 from pathlib import Path
 
 import method_examples
-import pandas as pd
 import pytest
 from method_examples import CALLS, DIFFERENCES, methods, shown_example
 from polars.exceptions import PolarsError
@@ -31,16 +30,10 @@ AWKWARD_CELLS = {
 """Cells on which libraries tend to disagree, by the type of their column."""
 
 
-def words(text):
-    """Return the words of an output. pandas 2 has other names for some empty cells."""
-    if pd.__version__.startswith("2."):
-        text = re.sub("None|NaN|NaT|<NA>", "empty", text)
-    return text.split()
-
-
 class WordChecker(doctest.OutputChecker):
     def check_output(self, want, got, optionflags):
-        return words(want) == words(got.removeprefix("vgd_kernel.model.errors."))  # of an exception
+        got = got.removeprefix("vgd_kernel.model.errors.")  # of an exception
+        return want.split() == got.split()
 
 
 def test_every_method_has_an_example_that_calls_it():
@@ -76,7 +69,7 @@ def test_the_differences_that_the_manual_lists_have_examples():
 def test_the_help_has_the_current_example(name):
     """This also checks polars' side of each difference."""
     current = method_examples.example(name)
-    assert words(shown_example(METHODS[name])) == words(current), "Run `make fix`."
+    assert shown_example(METHODS[name]).split() == current.split(), "Run `make fix`."
 
 
 def awkward_columns(call):

@@ -2,9 +2,7 @@
 
 from decimal import Decimal
 
-import pandas as pd
 import polars as pl
-import pyarrow as pa
 import pytest
 from polars_oracle import assert_as_polars, assert_steps_as_polars, random_table
 from table_calls import calculated
@@ -227,8 +225,5 @@ def test_a_table_without_rows_gives_the_same_types():
             calculated(formula, **dict(zip(rows.column_names, rows.columns, strict=True)))[0]
             for rows in (columns, columns.slice(0, 0))
         )
-        # in pandas 2, an object column without values is not known to be text
-        is_untyped_text = (empty.type, full.type) == (pa.null(), pa.string())
-        is_excused = is_untyped_text and pd.__version__.startswith("2.")
         assert len(empty) == 0, formula
-        assert empty.type == full.type or is_excused, formula
+        assert empty.type == full.type, formula

@@ -1,7 +1,5 @@
 """The nodes that change tables, each against what a person would work out."""
 
-from contextlib import nullcontext
-
 import numpy as np
 import pandas as pd
 import pytest
@@ -374,15 +372,6 @@ def test_a_named_index_and_numbers_as_headings_are_ordinary_columns():
         result("sort rows", pd.DataFrame([[1, 2]], columns=["a", "a"]))
 
 
-@pytest.fixture
-def copy_on_write():
-    """Enable the mode that is optional in pandas 2 and the only one in pandas 3."""
-    is_optional = pd.__version__.startswith("2.")
-    with pd.option_context("mode.copy_on_write", True) if is_optional else nullcontext():
-        yield
-
-
-@pytest.mark.usefixtures("copy_on_write")
 @pytest.mark.integration
 def test_columns_that_a_step_leaves_alone_are_not_copied():
     frame, _ = step("add column", left="qty", number=2).apply(SALES)

@@ -144,8 +144,7 @@ def test_a_step_that_cannot_work_is_named():
 def test_a_table_that_goes_to_two_wires_is_copied_only_when_one_changes_it():
     table = pd.DataFrame({"n": [1, 2]})
     other = clone({"payload": table})["payload"]
-    copies_on_write = not pd.__version__.startswith("2.")
-    assert np.shares_memory(other["n"].to_numpy(), table["n"].to_numpy()) == copies_on_write
+    assert np.shares_memory(other["n"].to_numpy(), table["n"].to_numpy())
     other.loc[0, "n"] = 9
     assert list(table["n"]) == [1, 2]
 

@@ -145,6 +145,5 @@ def test_both_executors_answer_as_duckdb(seeds):
             with suppress(*[lowering.NotLowered] * (seed % 2)):  # these types may need pandas
                 results.append(lowering.collect(query_of(table, links), run).frame)
             for result in results:
-                ours = result[list(types)].astype({"price": "Float64"})  # for pandas 2.2
-                ours = ours.astype(types).reset_index(drop=True)
+                ours = result[list(types)].astype(types).reset_index(drop=True)
                 pd.testing.assert_frame_equal(ours, expected, rtol=1e-12, atol=1e-12, obj=sql)

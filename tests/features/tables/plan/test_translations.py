@@ -5,7 +5,6 @@ from dataclasses import replace
 from pathlib import Path
 from unittest import mock
 
-import pandas as pd
 import pytest
 from polars_oracle import random_table
 from table_chains import query_of, run
@@ -23,9 +22,6 @@ from vgd_kernel.model.errors import PlatformError
 
 _LINES = Path(__file__).with_name("function_modes.txt").read_text("utf-8").splitlines()
 RECORDS = [line.split(maxsplit=2) for line in _LINES if line and not line.startswith("#")]
-
-SEARCHES = ("contains", "ilike", "like", "matches")
-"""pandas 2 searches with Python's regular expressions, which those of polars do not equal."""
 
 
 def is_accepted(path):
@@ -105,6 +101,4 @@ def step_of(name, call):
 @pytest.mark.parametrize(("mode", "name", "call"), RECORDS, ids=[name for _, name, _ in RECORDS])
 def test_a_typical_call_runs_where_it_is_recorded(table, mode, name, call):
     actual = mode_of(step_of(name, call), table)
-    if pd.__version__.startswith("2.") and name in SEARCHES:
-        mode = "batches"
     assert actual == mode, "If this change is intended, update function_modes.txt."

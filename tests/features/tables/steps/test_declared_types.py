@@ -188,7 +188,7 @@ def test_written_partitions_are_replaced_or_appended_to():
     assert not Path("sales/year=2024").exists()
     assert store([1, 2], append=True)["v"].tolist() == [2, 2, 3]
     style = Style(format="parquet", partition_by=("year",))
-    empty = SALES[:0].astype({"region": "string"})  # pandas 2 infers no type for text
+    empty = SALES[:0]
     warnings = write_partitions([empty], "sales", style, LocalPublishing(), Options())
     (removed,) = warnings
     assert "all partitions of sales were removed" in removed

@@ -109,11 +109,7 @@ def results(source, steps):
 
 
 def types_of(tables):
-    types = {step: table.dtypes.astype(str) for step, table in tables.items()}
-    if pd.__version__.startswith("2.") and "clean" in types:
-        # Its text columns are objects, and without rows "trim" cannot tell them from other objects.
-        types["clean"] = types["clean"].replace("string", "object")
-    return {step: list(columns.items()) for step, columns in types.items()}
+    return {step: list(table.dtypes.astype(str).items()) for step, table in tables.items()}
 
 
 def empty_list():

@@ -100,7 +100,7 @@ def test_rounding_down_keeps_the_zone_or_warns(period):
     assert not warnings_of_both(keeping, table)
     rounded = keeping.apply(table)[0]["t"].dt
     assert rounded.tz == table["t"].dt.tz
-    assert rounded.unit == table["t"].dt.unit or pd.__version__.startswith("2.")
+    assert rounded.unit == table["t"].dt.unit
     assert '"t"' in warnings_of_both(step("dates and texts", **fields), table)[0]
     assert not warnings_of_both(step("dates and texts", periodZone="drop", **fields), table)
 

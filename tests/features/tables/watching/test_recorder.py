@@ -2,7 +2,6 @@
 
 from pathlib import Path
 
-import pandas as pd
 import pytest
 
 from vgd_kernel.features.tables.watching.recording.programs import run_script
@@ -194,5 +193,4 @@ def test_memory_that_snapshots_share_counts_once():
         "a = pd.DataFrame({'x': np.arange(10_000)})\n" + "a = a.rename(columns=str.upper)\n" * 5,
         prepare=lambda recording: setattr(recording, "max_bytes", 200_000),
     )
-    is_shared = int(pd.__version__.split(".")[0]) >= 3
-    assert sum(step.table is not None for step in recording.steps) == (7 if is_shared else 2)
+    assert sum(step.table is not None for step in recording.steps) == 7

@@ -137,8 +137,7 @@ def _typed(values: list[Any], schema: Mapping[str, Any]) -> pd.Series[Any]:
     import pandas as pd
 
     kind = "date" if schema.get("format") == "date" else str(schema.get("type"))
-    text_type = pd.Series([""]).dtype  # it differs between pandas 2 and 3
-    dtype: Any = text_type if kind == "string" else _DTYPES.get(kind, object)
+    dtype: Any = "str" if kind == "string" else _DTYPES.get(kind, object)
     cells = pd.Series(values, dtype=object)
     try:
         return cells.astype(dtype)

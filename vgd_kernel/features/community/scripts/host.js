@@ -232,7 +232,7 @@ async function deploy(number, entries, credentials, sources, surroundings) {
   flatFlow.update(entries, document);
   await packages.load(sources, entries, settings);
   const known = await loadTypes(entries, moduleFolder, isRedeployed, failures);
-  flushCompileCache?.();
+  flushCompileCache();
   startErrors.clear();
   startOrder = known.map(entry => entry.id);
   await wires.whileDeploying(async () => {

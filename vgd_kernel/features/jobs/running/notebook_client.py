@@ -117,14 +117,6 @@ MERGED_CHARACTERS = 64_000
 """Consecutive prints are merged into outputs of this size; each output costs a dict."""
 
 
-def _can_encrypt() -> bool:
-    """Return whether kernel traffic can be encrypted; the ``vgd`` kernelspec always claims so."""
-    from ipykernel.kernelspec import get_kernel_dict
-
-    is_offered = "supported_encryption" in get_kernel_dict()["metadata"]
-    return is_offered and hasattr(AsyncKernelManager, "transport_encryption")
-
-
 def _takes_unix_sockets(kernel: str) -> bool:
     """Return whether a kernel is a local ipykernel, and its sockets' paths would be short enough.
 
@@ -145,8 +137,7 @@ def kernel_options(kernel: str, rules: Mapping[str, Any] | None) -> Iterator[dic
     """Yield the options of the client that start its kernel, in a sandbox if there are rules."""
     if rules is None and not _takes_unix_sockets(kernel):
         # others on this machine could read what goes over its ports
-        encryption = {"transport_encryption": "auto"} if _can_encrypt() else {}
-        yield {"config": Config(KernelManager=encryption)}
+        yield {"config": Config(KernelManager={"transport_encryption": "auto"})}
         return
     with tempfile.TemporaryDirectory(prefix="vgd-kernel-", ignore_cleanup_errors=True) as scratch:
         sockets = {"transport": "ipc", "ip": f"{scratch}/socket"}

@@ -8,7 +8,6 @@ import json
 import logging
 import posixpath
 import re
-import shutil
 import socket
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -170,11 +169,7 @@ def evaluate(file: Path, node: str, environment: Mapping[str, str]) -> SettingsJ
     """
     from vgd_kernel.services.nodejs.executable import find_nodejs
 
-    try:
-        program = str(find_nodejs(node).path)
-    except PlatformError:  # the older Node.js of an older Node-RED will do here
-        if not (program := shutil.which(node or "node") or ""):
-            raise
+    program = str(find_nodejs(node).path)
     command = (program, str(Path(__file__).with_name("read.cjs")), str(file))
     try:
         done = run(command, timeout_s=TIMEOUT_S, env=dict(environment))

@@ -618,10 +618,7 @@ def _series(cells: list[Any], plain: Callable[[Any], Any], exact_decimals: bool)
         dtype = object
     elif kinds == {datetime}:
         return _datetime_series(cells, present)
-    try:
-        return pd.Series(cells, dtype=dtype)
-    except OverflowError:  # pandas 2 tries floats for mixed cells, even for an integer like 10**400
-        return pd.Series(cells, dtype=object)
+    return pd.Series(cells, dtype=dtype)
 
 
 def _decimal_series(
@@ -654,6 +651,6 @@ def _datetime_series(cells: list[Any], present: list[Any]) -> Any:
         clocks = pd.Series([cell.replace(tzinfo=None) for cell in present], dtype="M8[us]")
         zone = zone_of(pd.Series(moments, dtype="datetime64[us, UTC]"), clocks) or UTC
         cells, zones = [cell and cell.astimezone(zone) for cell in cells], {zone}
-    if len(zones) == 1:  # pandas 2 infers nanoseconds, which end in 2262
+    if len(zones) == 1:
         dtype = pd.DatetimeTZDtype("us", zone) if (zone := zones.pop()) else "datetime64[us]"
     return pd.Series(cells, dtype=dtype)

@@ -243,7 +243,7 @@ def _concatenate(before: pd.DataFrame, frame: pd.DataFrame) -> pd.DataFrame:
         if not old.count() or not new.count() or old.dtype == new.dtype:
             continue
         is_mixed = object not in (old.dtype, new.dtype) and common_type(old, new)[0].dtype == object
-        is_mixed = is_mixed and kind_of(old) != "text"  # in pandas 2, text is objects
+        is_mixed = is_mixed and kind_of(old) != "text"
         zones = [getattr(each.dtype, "tz", None) for each in (old, new)]
         if kind_of(old) != kind_of(new) or is_mixed or zones.count(None) == 1:
             raise ValueError(

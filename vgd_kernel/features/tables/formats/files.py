@@ -39,7 +39,6 @@ from vgd_kernel.features.tables.pandas_helpers.arrow_columns import (
     PLAIN_TYPES,
     from_arrow,
 )
-from vgd_kernel.features.tables.pandas_helpers.strings import as_strings
 from vgd_kernel.system.live_files import SQLITE_HEADER, first_bytes
 
 INTERVAL = pa.binary(12)
@@ -140,7 +139,7 @@ def typed_frame(
             series[name] = to_series(values)  # else a margin, or a separator at the end of rows
             is_set = is_declared or name in reading.empty_texts or options.types.get(name) == "text"
             if is_set and series[name].dtype == object and not series[name].count():
-                series[name] = as_strings(series[name])
+                series[name] = series[name].astype("str")
         if len(cells.rows) > _LARGE_ROWS:
             del values
             pa.default_memory_pool().release_unused()

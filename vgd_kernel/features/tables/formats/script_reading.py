@@ -17,7 +17,6 @@ from vgd_kernel.features.tables.pandas_helpers.notation import (
     number_pattern,
     ungrouped,
 )
-from vgd_kernel.features.tables.pandas_helpers.strings import as_strings, text_is_object
 from vgd_kernel.features.tables.pandas_helpers.times import plain_clocks, read_times
 
 NULL_MARKERS = frozenset({"na", "nan", "nat", "null", "none", "\\n", "<na>", "-", "–", "—", "."})
@@ -133,7 +132,7 @@ def table_body(
     require(actual == header, f"The header is {actual}; expected {header}")
     require(isinstance(rows.index, pd.RangeIndex), "The rows have more cells than expected")
     rows = rows.iloc[len(header) :].reindex(columns=range(max(len(names), rows.shape[1])))
-    is_filled = rows.notna() & as_strings(rows).apply(lambda cells: cells.str.strip()).ne("")
+    is_filled = rows.notna() & rows.astype("str").apply(lambda cells: cells.str.strip()).ne("")
     rows = rows[is_filled.any(axis=1)]
     actual = [row_shape(row) for row in rows.tail(len(footer)).to_numpy()]
     require(actual == list(footer), f"The footer is {actual}; expected {footer}")
@@ -159,7 +158,7 @@ def require_total(figure: float, total: pd.Series) -> None:
 
 def present(cells: pd.Series) -> pd.Series:
     """Return trimmed strings, without the markers for a missing value."""
-    texts: pd.Series = as_strings(cells).str.strip()
+    texts: pd.Series = cells.astype("str").str.strip()
     return texts.mask(texts.str.lower().isin({"", *NULL_MARKERS, *ERROR_MARKERS}))
 
 
@@ -181,15 +180,14 @@ def as_texts(
 ) -> pd.Series:
     """Return trimmed strings, without the apostrophe that escapes a formula."""
     require(is_set or not has_only_values(cells), f"Column {cells.name!r} is no longer text")
-    texts: pd.Series = as_strings(cells)
+    texts: pd.Series = cells.astype("str")
     has_cells = texts.dropna().str.strip().ne("").any()
     if not is_exact:
         texts = texts.str.strip().str.replace(r"^'('*[=+\-@\t\r])", r"\1", regex=True)
         texts = texts.mask(texts.isin(["", *missing]))
         require_cells(texts, ~texts.isin(TEXT_MARKERS) | is_set, "no new missing value marker")
     is_untyped = len(texts) and not (is_set or is_exact or has_cells)
-    is_object = is_untyped or text_is_object()
-    return texts.astype(object).where(texts.notna(), None) if is_object else texts
+    return texts.astype(object).where(texts.notna(), None) if is_untyped else texts
 
 
 def as_numbers(
@@ -231,7 +229,7 @@ def plain_codes(cells: pd.Series) -> pd.Series:
 
 def local_times(cells: pd.Series, moments: pd.Series) -> pd.Series:
     """Convert UTC timestamps to local times, using the offsets at the end of their strings."""
-    ends = as_strings(cells).str.replace(r"^.*?([-+]\d\d)?:?(\d\d)?$", r"\1\2", regex=True)
+    ends = cells.astype("str").str.replace(r"^.*?([-+]\d\d)?:?(\d\d)?$", r"\1\2", regex=True)
     minutes = {
         end: int(end[:3]) * 60 + int(end[0] + (end[3:] or "0"))
         for end in ends.dropna().unique()

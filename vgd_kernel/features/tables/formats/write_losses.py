@@ -81,7 +81,7 @@ def blanks(frame: pd.DataFrame, format: Format) -> Iterator[tuple[str, str | Non
                 yield str(name), None
             if column.isin([""]).any():
                 yield str(name), ""
-        elif column.dtype == object and len(column) and not column.count():  # text in pandas 2
+        elif column.dtype == object and len(column) and not column.count():  # it may be text
             yield str(name), None
 
 

@@ -289,7 +289,7 @@ def _refuse_far_times(frame: pd.DataFrame) -> None:
     for name, column in frame.select_dtypes("datetimetz").items():
         try:
             is_far = column.min().year < 1 or column.max().year > 9999
-        except OverflowError, ValueError, NotImplementedError:  # since pandas 3
+        except OverflowError, ValueError, NotImplementedError:
             is_far = True
         if is_far:
             raise TableError(

@@ -324,8 +324,7 @@ def _matches(scope: Scope, *arguments: Value) -> Value:
     code = scope.series(scope.to("text", arguments[0])).within()
     pattern = fixed_code(scope, "pattern", arguments[1])
     compiled = check_pattern(str(arguments[1].constant), scope.field, arguments[1].span)
-    lacks_anchor = r"\Z" in compiled.pattern and functions()["text_is_object"]()  # in pandas 2
-    if lacks_anchor or re.search(r"\\[bwBW]", compiled.pattern):  # for Arrow, ö is no letter
+    if re.search(r"\\[bwBW]", compiled.pattern):  # for Arrow, ö is no letter
         code += '.astype("string[python]")'
     if compiled.groups:  # contains() would warn of them
         return Value(f"{code}.str.count({pattern}).fillna(0) > 0", "boolean", Binding.COMPARISON)

@@ -233,7 +233,6 @@ class Cleaning(Item):
             code = _with_gaps(table, name)
             if _may_have_blanks(table, name):  # they stay where nothing fills them
                 rest = f".fillna({_plain(table, name)})"
-            code = f"parse_numbers({code})" if _fills_as_floats(table, name) else code
         else:
             code = numbers(table, name, f"{field}.columns")
             code = _with_fractions(table, name, code)
@@ -477,16 +476,6 @@ def _with_gaps(table: Table, name: str) -> str:
         return table.column(name)
     code = texts(table, name)
     return f'{code}.mask({code}.isin([""]))'
-
-
-def _fills_as_floats(table: Table, name: str) -> bool:
-    """Return whether a column has integer objects, which pandas 2 may fill as floats."""
-    import pandas as pd
-
-    if table.frame is None or not pd.__version__.startswith("2."):
-        return False
-    column = table.frame[name]
-    return column.dtype == object and column.dropna().infer_objects().dtype.kind in "iu"
 
 
 def _has_complete_integers(table: Table, name: str) -> bool:

@@ -123,12 +123,6 @@ def is_unscaled(frame: Any, name: Any) -> bool:
     return not frame[name].count() or pd.api.types.infer_dtype(frame[name]) == "decimal"
 
 
-def is_empty_text(frame: Any, name: Any) -> bool:
-    """Return whether a column of strings has no values, and so no type in pandas 2."""
-    note = json.loads(frame.attrs.get(STRING_TYPES, "{}")).get(name, "")
-    return "string" in note and frame[name].dtype == object and not frame[name].count()
-
-
 def has_source_type(frame: Any, name: Any) -> bool:
     """Return whether a column without values has a declared type, and not just a default one."""
     is_noted = name in json.loads(frame.attrs.get(STRING_TYPES, "{}"))
@@ -418,10 +412,6 @@ def noting_types(frame: Any, kinds: dict[str, Any]) -> Any:
 
     if held := {name: kind for name, kind in kinds.items() if is_held(kind)}:
         frame.attrs[ARROW_TYPES] = pa.schema(held).serialize().to_pybytes().hex()
-    texts = (name for name, kind in kinds.items() if kind in _string_types())
-    if empty := [x for x in texts if frame[x].dtype == object and not frame[x].count()]:  # pandas 2
-        notes = json.loads(frame.attrs.get(STRING_TYPES, "{}"))
-        frame.attrs[STRING_TYPES] = json.dumps(notes | dict.fromkeys(empty, "string"))
     return frame
 
 

@@ -4,16 +4,12 @@ from typing import Any
 
 import pandas as pd
 
-from vgd_kernel.features.tables.pandas_helpers.strings import text_is_object
-
 
 def map_cells(function: Any, dtype: Any, values: Any, *arguments: Any) -> Any:
     """Call a function with each cell and its arguments, which are constants or columns.
 
     The result is empty where the cell or an argument is.
     """
-    if dtype == "str" and text_is_object():
-        dtype = "string"
     if any(isinstance(each, pd.Series) for each in arguments):
         columns: Any = (pd.Series(each, values.index) for each in (values, *arguments))
         rows = zip(*(each.to_numpy(object, na_value=None) for each in columns), strict=True)

@@ -149,9 +149,7 @@ def choose_cells(condition: Any, then: Any, otherwise: Any) -> Any:
 
 def append_rows(*tables: Any) -> Any:
     """Return tables one below the other, with their columns matched by name."""
-    floats = (x for table in tables for _, x in table.items() if x.dtype.kind == "f")
-    loses_nans = pd.__version__ < "3" and any(len(x) and not x.count() for x in floats)
-    if len({tuple(table.dtypes.items()) for table in tables}) == 1 and not loses_nans:
+    if len({tuple(table.dtypes.items()) for table in tables}) == 1:
         return pd.concat(tables, ignore_index=True)
     columns = {}
     for name in dict.fromkeys(name for table in tables for name in table.columns):

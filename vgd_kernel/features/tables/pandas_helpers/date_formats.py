@@ -9,7 +9,6 @@ from typing import Any
 import pandas as pd
 
 from vgd_kernel.features.tables.pandas_helpers.cells import map_cells
-from vgd_kernel.features.tables.pandas_helpers.strings import as_strings
 from vgd_kernel.features.tables.pandas_helpers.times import epoch_times, read_times
 
 _FORMAT_CODE = r"(?s)(%(?:[-_0#:]|\.?[369]|\.)?.?)"
@@ -80,7 +79,7 @@ def _code_texts(dates: Any, code: str) -> Any:
         width = 0 if flag == "-" else width
         return map_cells(lambda number: str(int(number)).rjust(width, padding), "str", part(clock))
     if code in ("%a", "%A", "%b", "%B"):
-        names = as_strings(clock.day_name() if letter in "aA" else clock.month_name())
+        names = (clock.day_name() if letter in "aA" else clock.month_name()).astype("str")
         return names if letter.isupper() else names.str.slice(0, 3)
     if code in ("%p", "%P"):
         halves = ("AM", "PM") if code == "%p" else ("am", "pm")
@@ -103,7 +102,7 @@ def format_dates(dates: Any, format: str) -> Any:
     """Write dates as text."""
     positions, distinct = pd.factorize(dates)
     moments = pd.Series(distinct)
-    texts = as_strings(pd.Series("", moments.index))
+    texts = pd.Series("", moments.index).astype("str")
     for part in format_parts(format):
         is_code = part.startswith("%") and part != "%%"
         texts = texts + (_code_texts(moments, part) if is_code else part.replace("%%", "%"))
@@ -162,7 +161,7 @@ def _in_usual_format(texts: Any, zone: str | None) -> Any:
 def parse_datetimes(texts: Any, format: str | None, zone: str | None = None) -> Any:
     """Parse dates with times; other text becomes empty. Offsets give UTC, or else the zone."""
     positions, distinct = pd.factorize(texts)
-    cells = as_strings(pd.Series(distinct)).str.lstrip()
+    cells = pd.Series(distinct).astype("str").str.lstrip()
     cells = cells.where(cells.str.contains(r"\d"))  # pandas would parse "now"
     dates = _in_usual_format(cells, zone) if format is None else _in_format(cells, format)
     if zone is not None:
@@ -173,7 +172,7 @@ def parse_datetimes(texts: Any, format: str | None, zone: str | None = None) -> 
 def parse_days(texts: Any, format: str | None) -> Any:
     """Parse dates as they are written, without their time of day and UTC offset."""
     if format is None or has_offset_code(format):
-        texts = as_strings(texts).str.replace(_UTC_OFFSET, r"\1", regex=True)
+        texts = texts.astype("str").str.replace(_UTC_OFFSET, r"\1", regex=True)
         format = format and re.sub(r" ?%[:#]?z", "", "".join(format_parts(format)))
     return parse_datetimes(texts, format).dt.normalize()
 

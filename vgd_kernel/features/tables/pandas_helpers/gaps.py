@@ -72,7 +72,7 @@ def parse_numbers(values: Any) -> Any:
 
 
 def nan_as_empty(values: Any) -> Any:
-    """Turn NaN into an empty cell; to a file and to pandas 2's nullable types, it is a value."""
+    """Turn NaN into an empty cell; to a file, it is a value."""
     if isinstance(values, np.ndarray) and values.dtype.kind == "f":
         return np.where(np.isnan(values), np.nan, values)
     if not isinstance(values, pd.Series) or values.dtype.kind != "f":

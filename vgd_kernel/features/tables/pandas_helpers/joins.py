@@ -13,7 +13,6 @@ from vgd_kernel.features.tables.pandas_helpers.arithmetic import (
     to_decimal,
     widen_floats,
 )
-from vgd_kernel.features.tables.pandas_helpers.arrow_columns import is_empty_text
 from vgd_kernel.features.tables.pandas_helpers.common_types import (
     append_rows,
     common_type,
@@ -187,8 +186,6 @@ def join_rows(left: Any, right: Any, on: list[str], how: str, ignore: Any = ()) 
     pairs = left_keys.assign(left=left_keys.index).merge(
         right_keys.dropna(), on=list(left_keys.columns), how=how
     )
-    if how == "inner" and not pairs["left"].is_monotonic_increasing:  # pandas 2 may reorder rows
-        pairs = pairs.sort_values(["left", "right"])
     if how in ("right", "outer"):
         keyless = right_keys.loc[right_keys.isna().any(axis=1), ["right"]]
         pairs = pd.concat([pairs[["left", "right"]], keyless], ignore_index=True)
@@ -196,7 +193,7 @@ def join_rows(left: Any, right: Any, on: list[str], how: str, ignore: Any = ()) 
     if how in ("right", "outer"):  # rows without a match take their keys from the right table
         for name in on:
             sides = [left[name], right[name]]
-            kinds = {"text" if is_empty_text(x, name) else key_kind(x[name]) for x in (left, right)}
+            kinds = set(map(key_kind, sides))
             if kinds == {"text", "number"}:
                 sides = [key_text(side) for side in sides]
             elif kinds == {"text", "date"}:

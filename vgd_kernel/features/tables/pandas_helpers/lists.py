@@ -9,7 +9,6 @@ import pandas as pd
 from vgd_kernel.features.tables.pandas_helpers.arithmetic import as_floats, float_math
 from vgd_kernel.features.tables.pandas_helpers.arrow_columns import from_arrow
 from vgd_kernel.features.tables.pandas_helpers.gaps import allow_gaps
-from vgd_kernel.features.tables.pandas_helpers.strings import as_strings
 from vgd_kernel.features.tables.pandas_helpers.summaries import add_up, group_means
 
 
@@ -34,7 +33,7 @@ def _arrow_column(array: Any, index: Any) -> Any:
     import pyarrow as pa
 
     column = allow_gaps(from_arrow(pa.table({"": array}))[""]).set_axis(index)
-    return as_strings(column) if str(array.type).endswith("string") else column
+    return column.astype("str") if str(array.type).endswith("string") else column
 
 
 def list_length(lists: Any) -> Any:
@@ -60,7 +59,7 @@ def split_columns(table: Any, texts: Any, separator: str, names: list[str]) -> A
     import pyarrow as pa
     from pyarrow import compute
 
-    strings = pa.array(as_strings(texts), from_pandas=True).cast(pa.large_string())
+    strings = pa.array(texts.astype("str"), from_pandas=True).cast(pa.large_string())
     if separator:
         parts = compute.split_pattern(strings, separator, max_splits=len(names) - 1)
     else:
@@ -97,7 +96,7 @@ def join_list(lists: Any, separator: Any) -> Any:
     filled_before = np.append(0, np.array(items.is_valid()).cumsum())
     offsets = filled_before[np.append(0, lengths.cumsum())]
     texts = pa.LargeListArray.from_arrays(offsets, items.drop_null().cast(pa.large_string()))
-    separators = pa.array(as_strings(pd.Series(separator, lists.index))).cast(pa.large_string())
+    separators = pa.array(pd.Series(separator, lists.index).astype("str")).cast(pa.large_string())
     return _arrow_column(compute.binary_join(texts, separators), lists.index).mask(lists.isna())
 
 

@@ -5,8 +5,6 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from vgd_kernel.features.tables.pandas_helpers.strings import as_strings
-
 __all__ = ["bin_labels", "quantile_labels", "replace_cells", "whole_matches"]
 
 
@@ -28,7 +26,7 @@ def bin_labels(numbers: Any, breaks: Any, labels: list[str], left_closed: bool) 
     bins = np.zeros(len(floats), "int64")
     for edge in breaks:
         bins += floats >= edge if left_closed else floats > edge
-    return as_strings(pd.Series(labels)).take(bins).set_axis(numbers.index).mask(np.isnan(floats))
+    return pd.Series(labels).astype("str").take(bins).set_axis(numbers.index).mask(np.isnan(floats))
 
 
 def quantile_labels(

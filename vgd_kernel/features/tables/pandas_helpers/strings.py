@@ -1,7 +1,4 @@
-"""Detects text columns, converts cells to text or JSON, and splits cells into rows or columns.
-
-Text has the dtype ``str`` in pandas 3, and ``object`` in pandas 2.
-"""
+"""Detects text columns, converts cells to text or JSON, and splits cells into rows or columns."""
 
 import datetime
 import json
@@ -22,15 +19,8 @@ from vgd_kernel.features.tables.pandas_helpers.arrow_columns import (
 from vgd_kernel.features.tables.pandas_helpers.gaps import make_table
 
 
-def text_is_object() -> bool:
-    """Return whether pandas stores text as Python objects, as it does before version 3."""
-    return not isinstance(pd.api.types.pandas_dtype("str"), pd.StringDtype)
-
-
 def is_strings(values: Any) -> bool:
-    """Return whether a column is text, in a dtype that this version of pandas uses for it."""
-    if values.dtype == object and text_is_object():
-        return pd.api.types.infer_dtype(values) == "string"
+    """Return whether a column has a string dtype."""
     return isinstance(values.dtype, pd.StringDtype)
 
 
@@ -47,11 +37,6 @@ def may_have_digits(values: Any) -> bool:
             if ((block - ord("0") < 10) | (block >= 0xD9)).any():
                 return True
     return False
-
-
-def as_strings(values: Any) -> Any:
-    """Convert to strings; in pandas 2, astype("str") turns an empty cell into "nan"."""
-    return values.astype("string" if text_is_object() else "str")
 
 
 def for_json(cell: Any) -> Any:
@@ -97,8 +82,6 @@ def spell_cells(values: Any) -> Any:
     if values.dtype.kind == "O" and values.dtype != "category" and not is_strings(values):
         cells = as_objects(values.to_frame()).iloc[:, 0].to_numpy(object, na_value=None)
         values = pd.Series(list(map(spell_cell, cells)), values.index, object, values.name)
-    elif values.dtype.kind in "iu" and isinstance(values.dtype, pd.ArrowDtype):
-        values = values.astype("UInt64" if values.dtype.kind == "u" else "Int64")  # for pandas 2.2
     texts = values.astype("string")
     if values.dtype.kind == "f":
         is_whole = ((values == values.round()) & (values.abs() < 2**53)).fillna(False).astype(bool)
@@ -125,10 +108,10 @@ def text_by_row(name: str, *columns: Any) -> Any:
     }
     function: Any = tests.get(name) or changes[name]
     if name in tests:
-        columns = tuple(as_strings(each).str.lower() for each in columns)
+        columns = tuple(each.astype("str").str.lower() for each in columns)
     rows = zip(*(each.to_numpy(object, na_value=None) for each in columns), strict=True)
     cells = pd.Series([None if None in x else function(*x) for x in rows], columns[0].index, object)
-    return cells.astype(bool) if name in tests else as_strings(cells)
+    return cells.astype(bool) if name in tests else cells.astype("str")
 
 
 def plain_keys(data: Any) -> Any:
@@ -180,7 +163,7 @@ def split_rows(table: Any, name: str, cells: Any, separator: str = "") -> Any:
     parts = lists.explode()
     rows = table.take(parts.index).reset_index(drop=True)
     if is_text:
-        rows[name] = as_strings(parts).str.strip().array
+        rows[name] = parts.astype("str").str.strip().array
     else:
         rows[name] = make_table({name: list(parts.to_numpy(object, na_value=None))})[name]
     return rows
@@ -237,7 +220,6 @@ def split_fields(table: Any, name: str, prefix: str, keys: Any = ()) -> Any:
 
 
 __all__ = (
-    "as_strings",
     "has_parts",
     "is_nested",
     "is_strings",
@@ -247,5 +229,4 @@ __all__ = (
     "split_fields",
     "split_rows",
     "text_by_row",
-    "text_is_object",
 )

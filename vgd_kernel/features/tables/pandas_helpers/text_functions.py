@@ -11,7 +11,6 @@ from typing import Any
 import pandas as pd
 
 from vgd_kernel.features.tables.pandas_helpers.cells import map_cells, text_list_type
-from vgd_kernel.features.tables.pandas_helpers.strings import as_strings
 
 _UNICODE_SPACES = (
     "\t\n\v\f\r \x85\xa0\u1680\u2000\u2001\u2002\u2003\u2004\u2005\u2006\u2007\u2008\u2009\u200a"
@@ -82,14 +81,14 @@ def slice_text(texts: Any, offset: Any, length: Any) -> Any:
         return text[max(start, 0) : max(start + int(length), 0)]
 
     if _are_counts(offset, length):
-        return as_strings(texts.str.slice(offset, offset + length))
+        return texts.str.slice(offset, offset + length).astype("str")
     return map_cells(part, "str", texts, offset, 2**32 if length is None else length)
 
 
 def text_head(texts: Any, count: Any) -> Any:
     """Return the first characters; a negative count leaves out so many at the end."""
     if _are_counts(count):
-        return as_strings(texts.str.slice(0, count))
+        return texts.str.slice(0, count).astype("str")
     return map_cells(lambda text, count: text[: int(count)], "str", texts, count)
 
 
@@ -133,7 +132,7 @@ def split_text(texts: Any, separator: Any) -> Any:
         return text.split(separator) if separator else list(text)
 
     if isinstance(separator, str) and separator:
-        strings = pa.array(as_strings(texts), from_pandas=True).cast(pa.large_string())
+        strings = pa.array(texts.astype("str"), from_pandas=True).cast(pa.large_string())
         lists = compute.split_pattern(strings, separator).cast(text_list_type().pyarrow_dtype)
         return pd.Series(pd.arrays.ArrowExtensionArray(lists), texts.index)
     return map_cells(split, text_list_type(), texts, separator)

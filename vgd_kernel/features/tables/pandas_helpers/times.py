@@ -163,7 +163,7 @@ def parse_durations(values: Any) -> Any:
     texts = texts.str.replace(r"(\d ?)d\b", r"\1D", regex=True)
     is_valid = texts.str.contains("[:A-Za-z]", na=False) & ~texts.str.contains(r"\d,\d", na=False)
     spans = pd.to_timedelta(texts.where(is_valid), errors="coerce")
-    return spans if spans.count() or pd.__version__ < "3" else spans.dt.as_unit("us")
+    return spans if spans.count() else spans.dt.as_unit("us")
 
 
 def in_zone(local: Any, zone: Any) -> Any:

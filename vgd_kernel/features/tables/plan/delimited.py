@@ -469,8 +469,7 @@ def _date_notation(formats: Sequence[str], dtype: Any) -> tuple[str, str] | None
     if len(notations) > 1 or not (notation := notations.pop()):
         return None
     gap, seconds, zone = notation
-    is_limited = "[ns" in str(dtype) or (gap and not seconds)  # pandas 2 parses the latter as ns
-    day = _DAY if is_limited else _DAY.replace(_CENTURY, "[1-9][0-9]")
+    day = _DAY if "[ns" in str(dtype) else _DAY.replace(_CENTURY, "[1-9][0-9]")
     if not gap:
         return day, "%Y-%m-%d"
     if zone and str(dtype.tz) != "UTC":

@@ -573,11 +573,7 @@ def _with_stored_tables(query: Query, scratch: Path) -> Query:
 
 
 def _size_bytes(frame: pd.DataFrame) -> int:
-    # pandas 2 fails on the deep size of Arrow's UUIDs, and Arrow columns need none
-    return sum(
-        x.memory_usage(index=False, deep=not isinstance(x.dtype, pd.ArrowDtype))
-        for _, x in frame.items()
-    )
+    return int(frame.memory_usage(index=False, deep=True).sum())
 
 
 def _in_memory(value: Any) -> pd.DataFrame:

@@ -350,8 +350,7 @@ def texts(table: Table, name: str) -> str:
         return code
     column = table.frame[name]
     is_exact = column.dtype.kind in "iub" or is_category(table, name)
-    is_arrow = isinstance(column.dtype, pd.ArrowDtype)  # pandas 2.2 prints its integers as floats
-    if (is_exact and not is_arrow) or functions()["is_strings"](column):
+    if is_exact:
         return f'{code}.astype("string")'
     return f"spell_cells({code})"
 

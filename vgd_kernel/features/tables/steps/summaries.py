@@ -148,7 +148,7 @@ def operand_code(table: Table, name: str, function: str, field: str) -> str:
         if table.frame is not None and table.frame[name].cat.ordered:
             return table.column(name)
         if table.kind(name) in ("text", "unknown"):
-            return f"as_strings({table.column(name)})"
+            return f'{table.column(name)}.astype("str")'
         return f'{table.column(name)}.astype("object")'
     return dates(table, name, field) if is_average else table.column(name)
 

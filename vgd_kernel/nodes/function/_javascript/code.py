@@ -61,8 +61,7 @@ def runs_in_nodejs(libs: Sequence[Library], service: FindService, *, confined: b
     if not (modules := modules_to_load(libs)):
         return False
     try:
-        restricted = confined or not limits_of(service).code_files
-        engine_for(service, Sidecars).check(restricted=restricted)
+        engine_for(service, Sidecars).check()
     except PlatformError as error:
         available = FALLBACK_MODULES - _FILE_MODULES if confined else FALLBACK_MODULES
         if not (missing := [name for name in modules if name not in available]):

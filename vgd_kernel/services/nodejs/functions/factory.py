@@ -11,7 +11,7 @@ from pathlib import Path
 from vgd_kernel.model.services import FlowLimits
 from vgd_kernel.services.confinement import landlock, seccomp
 from vgd_kernel.services.confinement.layers import WITHOUT_FORK, Layers, refusal
-from vgd_kernel.services.nodejs.executable import OLDEST, NodeJs, find_nodejs
+from vgd_kernel.services.nodejs.executable import NodeJs, find_nodejs
 from vgd_kernel.services.nodejs.functions import launcher
 from vgd_kernel.services.nodejs.functions.confined import ConfinedProcess
 from vgd_kernel.services.nodejs.functions.sidecar import FunctionSidecar
@@ -22,9 +22,6 @@ from vgd_kernel.toolkit.security.confinement import Level, Policy
 from vgd_kernel.toolkit.security.scratch import TEMPORARY
 
 _HERE = Path(__file__).parent
-
-OLDEST_UNRESTRICTED = (18, 0, 0)
-"""For code that may do anything, and so needs no permission model; Debian 12 has this version."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,24 +43,20 @@ class FunctionSidecarFactory:
     palette: Path | None = None
     least_level: Level = "process"
 
-    def check(self, *, restricted: bool = True) -> None:
+    def check(self) -> None:
         """Raise an error unless a suitable Node.js is installed."""
-        self._nodejs(restricted=restricted)
-
-    def _nodejs(self, *, restricted: bool) -> NodeJs:
-        is_free = self.may_use_network and not restricted
-        return find_nodejs(self.node, OLDEST_UNRESTRICTED if is_free else OLDEST)
+        find_nodejs(self.node)
 
     def create(
         self, limits: FlowLimits, environment: Mapping[str, str], listener: SidecarListener
     ) -> Sidecar:
-        nodejs = self._nodejs(restricted=not limits.code_files)
+        nodejs = find_nodejs(self.node)
         folder = Path(limits.module_folder).absolute()
         options = [f"--max-old-space-size={self.memory_mib}", "--no-warnings"]
         rights = {"files": limits.code_files, "network": self.may_use_network}
         variables = dict(environment)
         if not all(rights.values()):  # else the commands that code may start can do anything
-            options += self._permissions(nodejs, None if limits.code_files else folder)
+            options += self._permissions(None if limits.code_files else folder)
             variables.pop("NODE_OPTIONS", None)
         launch = Launch(
             nodejs,
@@ -114,7 +107,7 @@ class FunctionSidecarFactory:
             options = (
                 *(f"--max-old-space-size={policy.memory_mib}", "--no-warnings"),
                 "--openssl-config=/dev/null",  # it cannot read the system's, and would end
-                *self._permissions(nodejs, folder),
+                *self._permissions(folder),
                 *(f"--allow-fs-{way}={Path(scratch).resolve()}" for way in ("read", "write")),
             )
             arguments = (str(folder), str(self.palette or ""), "policy")
@@ -122,10 +115,10 @@ class FunctionSidecarFactory:
 
         return ConfinedProcess(launch_in, listener, policy, is_isolate=not needs_nodejs)
 
-    def _permissions(self, nodejs: NodeJs, only_below: Path | None) -> Iterator[str]:
+    def _permissions(self, only_below: Path | None) -> Iterator[str]:
         """Yield the options of Node.js's permission model: no commands, threads or addons."""
-        yield "--permission" if nodejs.version >= (22, 13) else "--experimental-permission"
-        if self.may_use_network and nodejs.version >= (25,):
+        yield "--permission"
+        if self.may_use_network:
             yield "--allow-net"
         if only_below is None:
             yield from ("--allow-fs-read=*", "--allow-fs-write=*")

@@ -138,8 +138,7 @@ class Packer extends Writer {
   value(value, depth) {
     switch (typeof value) {
       case 'string':
-        // Node.js 18 lacks isWellFormed
-        if (value.isWellFormed?.() ?? !/\p{Surrogate}/u.test(value)) return this.text(value);
+        if (value.isWellFormed()) return this.text(value);
         return this.extension(UTF16, Buffer.from(value, 'utf16le'));
       case 'number':
         return this.number(value);

@@ -56,11 +56,6 @@ def polars_type(dtype: Any) -> pl.DataType | None:
     return pl.Date() if dtype.name == _DAYS else _NAMED.get(dtype.name.lower())
 
 
-def column_type(column: pd.Series[Any]) -> pl.DataType | None:
-    """Return `polars_type` for a column; in pandas 2, only its values show that it is text."""
-    return pl.String() if is_strings(column) else polars_type(column.dtype)
-
-
 def is_text_list(dtype: Any) -> bool:
     """Return whether a dtype has a list of strings in each cell, as split text does."""
     return re.fullmatch(r"(large_)?list<\w+: (large_)?string>\[pyarrow\]", dtype.name) is not None

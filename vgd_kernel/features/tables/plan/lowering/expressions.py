@@ -23,8 +23,8 @@ from vgd_kernel.features.tables.pandas_helpers.noise import float_formula
 from vgd_kernel.features.tables.pandas_helpers.strings import is_strings
 from vgd_kernel.features.tables.plan.lowering.decimals import decimal_math
 from vgd_kernel.features.tables.plan.lowering.dtypes import (
-    column_type,
     is_text_list,
+    polars_type,
     to_pandas,
     unsupported,
 )
@@ -174,7 +174,7 @@ class Translator:
             case ast.Call(ast.Name(), parts) if any(map(self._is_loose, parts)):
                 return None
             case ast.Subscript(ast.Name(), ast.Constant(str(name))):
-                is_known = column_type(value) == pl.Time or is_text_list(value.dtype)
+                is_known = polars_type(value.dtype) == pl.Time or is_text_list(value.dtype)
                 if kind_of(value) in ("unknown", "other") and not is_known:
                     raise unsupported(name, value.dtype)
                 self.reads.add(name)
@@ -498,7 +498,7 @@ class Translator:
             return True
         value = self.value(node)
         if isinstance(value, pd.Series):
-            return column_type(value) is not None or kind_of(value) == "number"
+            return polars_type(value.dtype) is not None or kind_of(value) == "number"
         return pd.api.types.is_scalar(value)
 
     def _in_batches(self, node: ast.expr, value: Any) -> Term:

@@ -83,14 +83,10 @@ def argsort_distinct(numbers: Any, limit: int) -> Any:
     return order
 
 
-def _chunked(column: pd.Series[Any]) -> Any:
-    return pa.table({"": column})[0]  # in pandas 2, `pa.chunked_array` takes each cell for a chunk
-
-
 def _take(values: pd.Series[Any], rows: Any) -> pd.Series[Any]:
     """Select valid positions; pandas would check them, and convert them to 64 bits."""
     if is_arrow_text(values.dtype):
-        taken: Any = pd.array(_chunked(values).take(rows), values.dtype)
+        taken: Any = pd.array(pa.chunked_array(values).take(rows), values.dtype)
     else:
         taken = values.to_numpy()[rows] if values.dtype == np.int64 else values.array.take(rows)
     return pd.Series(taken, dtype=values.dtype, copy=False)
@@ -106,7 +102,7 @@ def _encoded(column: pd.Series[Any]) -> tuple[Any, pd.Series[Any]]:
             np.subtract(numbers, low, out=codes, casting="unsafe")
             return codes, pd.Series(np.arange(high - low + 1, dtype=np.int64) + low)
     if is_arrow_text(column.dtype):
-        chunks = _chunked(column).dictionary_encode("encode").chunks
+        chunks = pa.chunked_array(column).dictionary_encode("encode").chunks
         parts = [chunk.indices.to_numpy() for chunk in chunks]
         distinct: Any = pd.array(chunks[-1].dictionary, column.dtype)  # all chunks share it
     else:

@@ -40,7 +40,7 @@ def lowercase(text: pl.Expr, dtype: object) -> pl.Expr:
 
 
 def _is_arrow(dtype: object) -> bool:
-    """Return whether Arrow runs a dtype's string methods; in pandas 2, Python usually does."""
+    """Return whether Arrow runs a dtype's string methods, and not Python."""
     return getattr(dtype, "storage", "python") != "python"
 
 

@@ -14,7 +14,7 @@ import pandas as pd
 import polars as pl
 
 from vgd_kernel._dataclasses import dataclass
-from vgd_kernel.features.tables.plan.lowering.dtypes import column_type, is_text_list
+from vgd_kernel.features.tables.plan.lowering.dtypes import is_text_list, polars_type
 from vgd_kernel.features.tables.plan.lowering.floats import divide
 from vgd_kernel.features.tables.plan.lowering.query import NotLowered
 
@@ -65,7 +65,7 @@ class Term:
                 return pl.Decimal(38, max(0, -int(first.as_tuple().exponent)))
         if is_text_list(self.dtype):
             return pl.List(pl.String)
-        if (kind := column_type(self._column())) is None:
+        if (kind := polars_type(self._column().dtype)) is None:
             raise NotLowered(f"Only pandas can calculate with values of type {self.dtype}.")
         return kind
 

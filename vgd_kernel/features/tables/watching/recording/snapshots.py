@@ -1,6 +1,6 @@
 """Copies tables, notices when they differ from their copies, and limits the copies' memory.
 
-On pandas 3, a copy is shallow, and pandas copies a column when the user writes to it. That would
+A copy is shallow, and pandas copies a column when the user writes to it. That would
 separate the table from an array that shares its memory, so such a table is copied deeply.
 """
 
@@ -16,7 +16,6 @@ import pandas as pd
 
 from vgd_kernel.features.tables.watching.steps import Recording, Snapshot, Step, Table
 
-_COPIES_ON_WRITE = int(pd.__version__.split(".")[0]) >= 3
 _SAMPLE_COUNT = 20
 
 Sizes = dict[Hashable, int]
@@ -27,7 +26,7 @@ Sizes = dict[Hashable, int]
 class _Held:
     step: weakref.ref[Step]
     sizes: Sizes
-    is_shallow: bool
+    is_shallow: bool = True
 
 
 class Snapshots:
@@ -45,9 +44,9 @@ class Snapshots:
         self._held.pop(step.snapshot, None)
         step.snapshot.table = None
         if sum(_sizes([table]).values()) <= self._recording.max_bytes:
-            step.snapshot.table = copy_table(table, is_deep=not _COPIES_ON_WRITE)
+            step.snapshot.table = copy_table(table, is_deep=False)
         sizes = _sizes([step.table, *arguments])
-        self._held[step.snapshot] = _Held(weakref.ref(step), sizes, _COPIES_ON_WRITE)
+        self._held[step.snapshot] = _Held(weakref.ref(step), sizes)
         self._most_bytes += sum(sizes.values())
 
     def expose(self, array: Any) -> None:
@@ -56,7 +55,7 @@ class Snapshots:
 
     def separate(self, *tables: Table) -> None:
         """Copy deeply each snapshot that shares memory with the tables or a living array."""
-        exposed = _sizes([*tables, *self._arrays.values()]).keys() if _COPIES_ON_WRITE else set()
+        exposed = _sizes([*tables, *self._arrays.values()]).keys()
         for snapshot, held in list(self._held.items()) if exposed else ():
             if held.is_shallow and snapshot.table is not None and exposed & held.sizes.keys():
                 shared = _sizes([snapshot.table])
@@ -88,7 +87,7 @@ class Snapshots:
 def copy_table(table: Table, *, is_deep: bool) -> Table:
     if isinstance(table, pd.Series):
         return table.copy(deep=is_deep)
-    # On pandas 2, DataFrame.copy clears the cache of columns, on which its warnings depend.
+    # DataFrame.copy would run the code of a subclass, and copy the objects in its attrs.
     return pd.DataFrame(table, copy=is_deep)
 
 

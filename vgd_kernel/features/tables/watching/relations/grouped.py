@@ -118,7 +118,6 @@ def _regrouped(request: Request, grouping: Grouping) -> Any:
     arguments = request.arguments_of(request.operation.pending[0])
     options = {name: arguments.get(name) for name in ("sort", "dropna", "observed")}
     keys = [key.reset_index(drop=True) for key in grouping.row_keys]
-    options["observed"] = bool(options["observed"])  # pandas 2 has no default but a warning
     return pd.Series(np.arange(grouping.step.row_count)).groupby(keys, **options)
 
 
