@@ -21,10 +21,8 @@ pytestmark = [
 ]
 
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
-EXTRAS = sorted(
-    PROJECT["optional-dependencies"].keys() - {"dev", "docs", "jsonata", "transformers"}
-)
-"""test_transformers.py tests the lower bounds of its extra; jsonata needs Rust."""
+EXTRAS = sorted(PROJECT["optional-dependencies"].keys() - {"dev", "docs", "transformers"})
+"""test_transformers.py tests the lower bounds of its extra."""
 
 TEST_TOOLS = (
     "aiosmtpd", "httpx2", "hypothesis", "openapi-spec-validator", "playwright", "psycopg2-binary",

@@ -12,7 +12,7 @@ from pathlib import Path
 from time import monotonic
 
 import pytest
-from fallbacks import use_posted_v8, use_reference_jsonata
+from fallbacks import use_posted_v8
 from nodered_cases import load_cases, steady_loop
 from nodered_cases.__main__ import Verdict, main, run_cases
 from nodered_cases.case import Case
@@ -77,16 +77,8 @@ def test_functions_ask_their_host_and_are_kept_apart_on_the_portable_interface(m
 
 
 @pytest.mark.long
-@pytest.mark.exhaustive
-def test_jsonata_gives_the_same_results_without_its_native_library(monkeypatch) -> None:
-    use_reference_jsonata(monkeypatch)
-    assert differences(r"^\S*(jsonata|moment-more|join-reduce)", at_least=40) == {}
-
-
-@pytest.mark.long
 def test_all_functions_and_expressions_give_the_same_results_on_the_fallbacks(monkeypatch) -> None:
     use_posted_v8(monkeypatch)
-    use_reference_jsonata(monkeypatch)
     assert differences("'type': 'function'|jsonata|'reduceExp': '[^']", at_least=600) == {}
 
 

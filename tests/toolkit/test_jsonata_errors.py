@@ -1,12 +1,9 @@
 from __future__ import annotations
 
-import doctest
-
 import pytest
 
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.testing import FakeContext
-from vgd_kernel.toolkit.js import jsonata_errors, jsonata_rewriting
 from vgd_kernel.toolkit.js.jsonata import compile_jsonata
 
 
@@ -48,10 +45,6 @@ def test_what_cannot_be_read_says_what_to_write() -> None:
     assert "expected a JSONata expression" in caught.value.advice
 
 
-def test_the_examples_of_the_module_hold() -> None:
-    assert doctest.testmod(jsonata_errors).failed == 0
-
-
 def test_a_message_that_stands_in_itself_is_read():
     msg = {"payload": 2, "bytes": b"x"}
     msg |= {"self": msg, "list": [msg]}
@@ -75,7 +68,6 @@ def test_a_message_of_endless_levels_with_bytes_is_an_error():
 
 
 def test_a_range_stands_between_items_of_a_list() -> None:
-    assert doctest.testmod(jsonata_rewriting).failed == 0
     with pytest.raises(ExpressionError, match=r'Expected "\]", got "\.\."'):
         compile_jsonata("payload[0..1]")
     assert compile_jsonata("payload[[0..1]]")({"payload": [1, 2, 3]}) == [1, 2]

@@ -1,4 +1,4 @@
-"""Values of NumPy, pandas and `decimal` in both JSONata engines."""
+"""Values of NumPy, pandas and `decimal` in JSONata."""
 
 import datetime
 from decimal import Decimal
@@ -6,16 +6,9 @@ from decimal import Decimal
 import numpy as np
 import pandas as pd
 import pytest
-from fallbacks import use_reference_jsonata
 
 from vgd_kernel import Flow, expr
 from vgd_kernel.toolkit.js.jsonata import compile_jsonata
-
-
-@pytest.fixture(autouse=True, params=["native", "reference"])
-def _engine(request, monkeypatch):
-    if request.param == "reference":
-        use_reference_jsonata(monkeypatch)
 
 
 @pytest.mark.parametrize("three", [np.int64(3), np.uint8(3), np.float32(3), Decimal("3.00")])

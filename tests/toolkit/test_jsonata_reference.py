@@ -1,20 +1,14 @@
-"""JSONata on platforms without ``jsonatapy``; the recorded cases cover the language."""
+"""JSONata's values and limits in V8; the recorded cases cover the language."""
 
 import math
 from concurrent.futures import ThreadPoolExecutor
 from decimal import Decimal
 
 import pytest
-from fallbacks import use_reference_jsonata
 
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.toolkit.js.jsonata import compile_jsonata
-
-
-@pytest.fixture(autouse=True)
-def _reference(monkeypatch):
-    use_reference_jsonata(monkeypatch)
 
 
 @pytest.mark.parametrize(
@@ -41,5 +35,4 @@ def test_an_endless_expression_is_stopped_and_the_next_one_works(text, monkeypat
     with pytest.raises(ExpressionError, match="Evaluation timeout after 50 milliseconds"):
         endless({})
     monkeypatch.undo()
-    use_reference_jsonata(monkeypatch)
     assert compile_jsonata("1 + 1")({}) == 2

@@ -11,7 +11,7 @@ import pytest
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.toolkit.js import jsonata_selectors
-from vgd_kernel.toolkit.js.jsonata import _compiled_by_reference, compile_jsonata
+from vgd_kernel.toolkit.js.jsonata import _compiled, compile_jsonata
 
 pytestmark = pytest.mark.exhaustive
 
@@ -142,7 +142,7 @@ def test_a_formula_gives_the_result_or_the_error_of_jsonata_js(seed):
         text = rng.choice(OPERANDS)
         for _ in range(rng.randint(1, 3)):
             text += f" {rng.choice(OPERATORS)} {rng.choice(OPERANDS)}"
-        formula, reference = compile_jsonata(text), _compiled_by_reference(text, None, None)
+        formula, reference = compile_jsonata(text), _compiled(text, None, None)
         for _ in range(10):
             msg = {"a": rng.choice(VALUES), "b": rng.choice(VALUES)}
             assert outcome(formula, msg) == outcome(reference, msg), (text, msg)
@@ -173,7 +173,7 @@ def test_a_path_is_compiled_once_and_only_when_it_leads_through_a_list():
 
     def compile(text):
         compiled.append(text)
-        return _compiled_by_reference(text, None, None)
+        return _compiled(text, None, None)
 
     follow = jsonata_selectors.compile_selector("payload.faulty", compile)
     assert follow({"payload": {"faulty": True}}) is True

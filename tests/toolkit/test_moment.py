@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from vgd_kernel.testing import FakeContext
-from vgd_kernel.toolkit.js import jsonata_errors, jsonata_rewriting
+from vgd_kernel.toolkit.js import jsonata_rewriting
 from vgd_kernel.toolkit.js.jsonata import compile_jsonata
 
 LEAP_DAY = '$moment("2024-02-29T13:05:09.123Z")'
@@ -73,6 +73,5 @@ def test_what_has_no_such_method_is_no_function() -> None:
         compile_jsonata("$moment().fly()", FakeContext())({})
 
 
-@pytest.mark.parametrize("module", [jsonata_errors, jsonata_rewriting])
-def test_the_examples_of_the_modules_hold(module: Any) -> None:
-    assert doctest.testmod(module).failed == 0
+def test_the_examples_of_the_module_hold() -> None:
+    assert doctest.testmod(jsonata_rewriting).failed == 0

@@ -7,10 +7,5 @@ def use_posted_v8(monkeypatch):
     monkeypatch.setattr("vgd_kernel.services.javascript.mini_racer.native", lambda: None)
 
 
-def use_reference_jsonata(monkeypatch):
-    monkeypatch.setattr("vgd_kernel.toolkit.js.jsonata.has_jsonatapy", lambda: False)
-
-
 def pytest_configure():
     use_posted_v8(pytest.MonkeyPatch())
-    use_reference_jsonata(pytest.MonkeyPatch())

@@ -22,7 +22,7 @@ HELP = "check that node types, features and the server extension load in this en
 PERMISSION = ""
 
 _PACKAGE = "visualgriddev"
-_CORE_LIBRARIES = ("aiohttp", "distributed", "jsonatapy", "py_mini_racer", "uvicorn", "zmq")
+_CORE_LIBRARIES = ("aiohttp", "distributed", "py_mini_racer", "uvicorn", "zmq")
 """The core's counterpart of `Feature.libraries`; they are checked if they are installed."""
 
 _PARTS = ("settings", "run_services", "client", "flow_checks", "questions", "worker_part")

@@ -2,7 +2,7 @@
 
 The imports run on the kernel's main thread, between cells. They therefore never overlap with a
 cell's own imports, and a cell waits for one library at most. That thread also lasts as long as the
-process, which some libraries need; see `load_on_lasting_thread`.
+process; a library with mimalloc 3.3 crashes once the thread that loaded it has ended.
 """
 
 from collections.abc import Collection, Mapping

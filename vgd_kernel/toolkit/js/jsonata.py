@@ -4,36 +4,22 @@ The additions are ``$flowContext``, ``$globalContext``, ``$env``, ``$clone`` and
 expression that names ``msg`` itself is given ``{"msg": message}``, as in Node-RED for old flows.
 """
 
-import ctypes
+import base64
 import json
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
-from functools import cache, lru_cache, partial
+from functools import lru_cache, partial
 from pathlib import PurePath
-from threading import get_native_id
 from typing import Any
 from uuid import UUID
 
-import msgspec
-
 from vgd_kernel.model.context import DEFAULT_STORE, Context
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.message import UNDEFINED, Message
-from vgd_kernel.toolkit.js.jsonata_errors import jsonata_error, locate_error
+from vgd_kernel.model.message import UNDEFINED, Message, clone_value
 from vgd_kernel.toolkit.js.jsonata_reference import HOLE, ReferenceExpression
-from vgd_kernel.toolkit.js.jsonata_rewriting import (
-    Token,
-    register_functions,
-    register_patterns,
-    replaced,
-    rewritten,
-    tokens,
-    with_numerals,
-    with_patterns,
-    wrong_range,
-)
+from vgd_kernel.toolkit.js.jsonata_rewriting import Token, replaced, tokens, with_moment_calls
 from vgd_kernel.toolkit.js.jsonata_selectors import (
     LEGACY,
     Evaluate,
@@ -43,37 +29,18 @@ from vgd_kernel.toolkit.js.jsonata_selectors import (
 )
 from vgd_kernel.toolkit.js.kinds import ArrayValue
 from vgd_kernel.toolkit.js.libraries import Moment, MomentLibrary
+from vgd_kernel.toolkit.js.text import from_base64
 from vgd_kernel.toolkit.js.values import to_json_text
-from vgd_kernel.toolkit.python.libraries import load_on_lasting_thread
 from vgd_kernel.toolkit.values.paths import child_path
 from vgd_kernel.toolkit.values.table_values import native_value
 
 TIMEOUT_MS = 5_000
-"""The evaluation timeout. The library holds the GIL, so an infinite loop would block all."""
+"""The evaluation timeout, which ends an infinite loop."""
 
 _CONTEXT = re.compile(r"\s*\$(flow|global)Context\(\s*([\"'])([A-Za-z_][\w.]*)\2\s*\)\s*\Z")
-_INEXACT = re.compile(
-    r"\$(?:eval|formatBase|fromMillis|reduce|spread|toMillis|trim)\b"
-    r"|\$(?:formatInteger|formatNumber|parseInteger|round)\b"
-    r"|\$sort\b.*(?:[<>]=|\$not)"  # a comparison that is true for ties
-    r"|\$(?:each|keys)\b|(?:^|[.(\[{,:;=?])\s*\*"  # JavaScript lists integer keys first
-    r"""|\$split\b.*(?:""|'')"""  # and splits emoji
-    r"|\$number\b(?!\s*\(\s*[^\s)])"  # without an argument that `with_numerals` can check
-    r"|\$match\b.*/.*(?:\(.*\||\|.*\(|\)[?*{]).*/",  # with a group that may stay unmatched
-    re.DOTALL,
-)
-"""Matches the functions for which only jsonata.js always gives Node-RED's result."""
-_NONZERO = re.compile(r"\s*[0.]*[1-9]")
 _LOOKS_INSIDE = (
     r"contains|each|keys|length|lookup|match|pad|replace|sift|split|spread|substring\w*|\w+case"
 )
-_WRITES = re.compile(r"&|\$string\b")
-"""Matches string conversions, in which the library writes ``null`` for unsupported values."""
-_INTEGER_KEY = re.compile(r'"\d+\\*":')
-_SCALARS = frozenset({str, int, float, bool, type(None)})
-_CIRCULAR = "A context value could not be converted"
-_INSIDE = re.compile("could not be converted|Cannot convert Python object|int too big")
-"""Matches the library's errors for an unsupported value during an evaluation."""
 
 _ADVICE = "expected a JSONata expression such as payload.value * 2. Fix the expression."
 
@@ -81,7 +48,7 @@ _MOMENT_MARK = "_isAMomentObject"
 _MOMENT_TEXT = re.compile(r'\{"' + _MOMENT_MARK + r'":(\d+)\}')
 
 _INT_LIMIT = 2**63
-"""The library supports only integers below this."""
+"""An integer of this size becomes a float when an input needs markers."""
 
 _MARK = "\ue000held"
 _WRITTEN = re.compile(rf'\{{\s*"{_MARK}":\s*([0-9]+)\s*\}}')
@@ -107,23 +74,31 @@ def _register(expression: Any, ctx: Context, stashes: list[Stash]) -> None:
         value = selection(get, path, keys) if is_part else get(path)
         if value is UNDEFINED:
             return {}
-        if not stashes and not is_acyclic(value):
-            raise TypeError(_CIRCULAR)
-        return {"v": stashes[0].hide(value) if stashes else value}
-
-    def plain_value(scope: Any, path: str, *_: Any) -> Any:
-        return context_value(scope, path, None).get("v")
+        return {"v": stashes[0].hide(value)}
 
     def env(name: str) -> Any:
         value = ctx.env(name)
         value = "" if value is UNDEFINED else value
-        return stashes[0].hide(value) if stashes else value
+        return stashes[0].hide(value)
 
-    expression.register("_flowContext", partial(context_value, "flow"))
-    expression.register("_globalContext", partial(context_value, "global"))
     expression.register("env", env)
-    for scope in ("flow", "global"):  # for use as values, as in $map(keys, …)
-        expression.register(f"{scope}Context", partial(plain_value, scope))
+    for scope in ("flow", "global"):
+        for name in (f"{scope}Context", f"_{scope}Context"):  # the first calls the second
+            expression.register(name, partial(context_value, scope))
+
+
+def _register_builtins(expression: ReferenceExpression) -> None:
+    """Register ``$clone``, and the Base64 functions that jsonata.js takes from its host."""
+
+    def encode(arguments: dict[str, str]) -> dict[str, str]:
+        return {"v": base64.b64encode(bytes(ord(each) & 255 for each in arguments["0"])).decode()}
+
+    def decode(arguments: dict[str, str]) -> dict[str, str]:
+        return {"v": from_base64(arguments["0"]).decode("latin-1")}
+
+    expression.register("clone", lambda value, *_: clone_value(value))
+    expression.register("_base64encode", encode)
+    expression.register("_base64decode", decode)
 
 
 def compile_jsonata(text: str, ctx: Context | None = None) -> Evaluate:
@@ -142,81 +117,20 @@ def compile_jsonata(text: str, ctx: Context | None = None) -> Evaluate:
         scope: Any = value[1]
         context, key = ctx.context(scope), value[3]
         return lambda msg, bindings=None: context.get(key)
+    library = partial(_compiled, ctx=ctx, moments=None)
     if formula := Formula.parse(text):
-        return formula.evaluator(partial(_compiled_by_reference, ctx=ctx, moments=None))
+        return formula.evaluator(library)
     if ctx is None or "$moment" not in text:
-        library = partial(_compiled_exactly, ctx=ctx, moments=None)
         return compile_selector(text, library) or library(text)
     moments = Moments(ctx)
-    return moments.around(_compiled_exactly(text, ctx, moments))
+    return moments.around(_compiled(text, ctx, moments))
 
 
-def _compiled_exactly(text: str, ctx: Context | None, moments: Moments | None) -> Evaluate:
-    """Use the native library until one of its results may differ from that of jsonata.js."""
-    if not has_jsonatapy() or _INEXACT.search(text) or _may_divide_by_zero(text):
-        return _compiled_by_reference(text, ctx, moments)
-    native = with_numerals(text, lambda text: _compiled(text, ctx, moments))
-    reference: Evaluate | None = None
-    writes, reads_context = _WRITES.search(text) is not None, "Context" in text
-
-    def evaluate(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
-        nonlocal reference
-        if reference is None:
-            result = native(msg, bindings)
-            if not (writes and _INTEGER_KEY.search(str(result))) and not (
-                isinstance(result, (dict, list))
-                and (reads_context or _has_copies(result, [*msg.values(), bindings]))
-            ):
-                return result
-            reference = _compiled_by_reference(text, ctx, moments)
-        return reference(msg, bindings)
-
-    return evaluate
-
-
-def _may_divide_by_zero(text: str) -> bool:
-    """Return whether NaN may arise, which the native library accepts as an operand."""
-    signs = (each for each in tokens(text) if each.text in ("/", "%") and each.after_value)
-    return any(not _NONZERO.match(text, sign.start + 1) for sign in signs)
-
-
-def _has_copies(result: Any, inputs: list[Any]) -> bool:
-    """Return whether a result may have a copy of an input's object. JSONata returns originals."""
-    return not set(_outlines([result])).isdisjoint(_outlines(inputs))
-
-
-def _outlines(values: list[Any]) -> Iterator[frozenset[Any]]:
-    """Yield the keys of each innermost object in some values, or the scalars of such an array."""
-    seen = set()
-    for value in values:
-        if not isinstance(value, (dict, list)) or id(value) in seen:
-            continue
-        items = value.values() if isinstance(value, dict) else value
-        if _SCALARS.issuperset(map(type, items)):
-            yield frozenset(value)
-        elif inner := [item for item in items if isinstance(item, (dict, list))]:
-            seen.add(id(value))
-            values += inner
-        else:
-            yield frozenset(item for item in value if type(item) in _SCALARS)
-
-
-@cache
-def has_jsonatapy() -> bool:
-    """Return whether the native library is usable; it has no wheels for some platforms."""
-    load_on_lasting_thread("jsonatapy")
-    try:
-        import jsonatapy
-    except ImportError:
-        return False
-    return hasattr(jsonatapy.JsonataExpression, "register_override")
-
-
-def _compiled_by_reference(text: str, ctx: Context | None, moments: Moments | None) -> Evaluate:
+def _compiled(text: str, ctx: Context | None, moments: Moments | None) -> Evaluate:
     stashes: list[Stash] = []
     source = with_selections(text)
-    expression = ReferenceExpression(rewritten(source) if moments else source, TIMEOUT_MS)
-    register_functions(expression)
+    expression = ReferenceExpression(with_moment_calls(source) if moments else source, TIMEOUT_MS)
+    _register_builtins(expression)
     if ctx is not None:
         _register(expression, ctx, stashes)
     if moments is not None:
@@ -228,7 +142,7 @@ def _compiled_by_reference(text: str, ctx: Context | None, moments: Moments | No
     legacy, warn = bool(LEGACY.search(text)), _table_warning(text, ctx)
 
     def evaluate(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
-        stashes[:] = [stash := Stash(keeps_undefined=True)]
+        stashes[:] = [stash := Stash()]
         if moments is not None:
             moments.stash = stash
         try:
@@ -238,98 +152,6 @@ def _compiled_by_reference(text: str, ctx: Context | None, moments: Moments | No
             stashes.clear()
             warn(stash)
         return stash.show(result) if stash.values else result
-
-    return evaluate
-
-
-class _NamedFunctions:
-    """Registers only the functions that an expression can call.
-
-    The library binds every registered function again for each evaluation. All of ours together
-    take several times as long as a typical expression.
-    """
-
-    def __init__(self, expression: Any, source: str) -> None:
-        self._expression, self._source = expression, source
-
-    def _is_named(self, name: str) -> bool:
-        return f"${name}" in self._source or "$eval" in self._source
-
-    def register(self, name: str, function: Callable[..., Any]) -> None:
-        if self._is_named(name):
-            self._expression.register(name, function)
-
-    def register_override(self, name: str, function: Callable[..., Any]) -> None:
-        if self._is_named(name):
-            self._expression.register_override(name, function)
-
-
-def _prepared(text: str, ctx: Context | None, moments: Moments | None, stashes: list[Stash]) -> Any:
-    """Compile an expression with our functions registered, or raise ValueError."""
-    import jsonatapy  # heavy: only flows with expressions load it
-
-    source = rewritten(with_patterns(with_selections(text)))
-    expression = jsonatapy.compile(source, timeout=TIMEOUT_MS)
-    registry = _NamedFunctions(expression, source)
-    register_functions(registry)
-    register_patterns(registry)
-    if ctx is not None:
-        _register(registry, ctx, stashes)
-    if moments is not None:
-        moments.register(registry)
-    return expression
-
-
-def _compiled(text: str, ctx: Context | None, moments: Moments | None) -> Evaluate:
-    stashes: list[Stash] = []  # that of the evaluation in progress, if it has one
-    try:
-        if wrong := wrong_range(text):
-            raise ValueError(wrong)
-        expression = _prepared(text, ctx, moments, stashes)
-        exists = _prepared(f"$exists(({text}\n))", ctx, moments, stashes)
-    except ValueError as error:
-        raise ExpressionError(jsonata_error(str(error), text), advice=_ADVICE) from None
-    legacy, owned = bool(LEGACY.search(text)), ThreadOwned((expression, exists))
-    writes, warn = _WRITES.search(text) is not None, _table_warning(text, ctx)
-
-    def evaluate(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
-        data = {"msg": msg} if legacy else msg
-        if is_acyclic(data):
-            try:
-                result = expression.evaluate(data, bindings)
-                if result is None and not owned.held[1].evaluate(data, bindings):
-                    return UNDEFINED
-                if not writes or "null" not in (result if type(result) is str else repr(result)):
-                    return result
-            except TypeError:
-                pass
-            except ValueError as error:
-                if _INSIDE.search(str(error)) is None:
-                    raise locate_error(str(error), text, attempt(data, bindings)) from None
-        stash = Stash()
-        if moments is not None:
-            moments.stash = stash
-        data, bindings = stash.hide(data), stash.hide(bindings)
-        warn(stash)
-        stashes.append(stash)
-        try:
-            result = expression.evaluate(data, bindings)
-            if result is None and not exists.evaluate(data, bindings):
-                return UNDEFINED
-        except (TypeError, ValueError) as error:
-            raise locate_error(str(error), text, attempt(data, bindings)) from None
-        finally:
-            stashes.clear()
-        return stash.show(result)
-
-    def attempt(data: Any, bindings: dict[str, Any] | None) -> Callable[..., Any]:
-        def evaluate_part(part: str, **functions: Callable[..., Any]) -> Any:
-            tried = _prepared(part, ctx, moments, stashes)
-            for name, function in functions.items():
-                tried.register(name, function)
-            return tried.evaluate(data, bindings)
-
-        return evaluate_part
 
     return evaluate
 
@@ -419,8 +241,7 @@ class Stash:
     and the value can be found again in a string that was built from it.
     """
 
-    def __init__(self, *, keeps_undefined: bool = False) -> None:
-        self._keeps_undefined = keeps_undefined
+    def __init__(self) -> None:
         self.values: list[Any] = []
         self.table_keys: list[str] = []
         self.opaque_keys: list[str] = []  # of buffers and dates
@@ -442,13 +263,11 @@ class Stash:
     def _hidden(self, value: Any, key: Any = None) -> Any:
         if type(value) is int and not -_INT_LIMIT < value < _INT_LIMIT:
             return float(value)  # JavaScript has only floats
-        if value is None or isinstance(value, (str, bool, int, float)):
-            return value
-        if value is UNDEFINED and self._keeps_undefined:
+        if value is None or value is UNDEFINED or isinstance(value, (str, bool, int, float)):
             return value
         if not isinstance(value, (Mapping, list, tuple)) or id(value) in self._around:
             if isinstance(value, Decimal) and fits_float(value):
-                return float(value)  # as jsonatapy reads it
+                return float(value)
             if isinstance(own := native_value(value), (int, float)) and value.dtype.kind != "m":
                 return self._hidden(own)
             if isinstance(key, str) and hasattr(type(value), "itertuples"):
@@ -460,12 +279,8 @@ class Stash:
         self._around.add(id(value))
         copied: Any
         if isinstance(value, Mapping):
-            copied = {
-                str(name): self._hidden(item, name)
-                for name, item in value.items()
-                if item is not UNDEFINED or self._keeps_undefined
-            }
-        elif isinstance(value, ArrayValue) and self._keeps_undefined:
+            copied = {str(name): self._hidden(item, name) for name, item in value.items()}
+        elif isinstance(value, ArrayValue):
             own = value.properties()
             copied = [self._hidden(own.get(str(index), HOLE)) for index in range(len(value))]
         else:
@@ -533,72 +348,6 @@ def _table_warning(text: str, ctx: Context | None) -> Callable[[Stash], None]:
             check(key)
 
     return warn
-
-
-def _skip(value: Any) -> None:
-    """Encode an unsupported type as null."""
-
-
-_encode = msgspec.json.Encoder(enc_hook=_skip).encode
-
-
-def is_acyclic(value: Any) -> bool:
-    """Return whether a value is certainly free of circular references.
-
-    The library follows a circular reference until it runs out of memory.
-    """
-    try:
-        _encode(value)
-    except RecursionError:
-        return _is_tree(value)
-    except TypeError, ValueError, OverflowError:
-        return False
-    return True
-
-
-def _is_tree(value: Any) -> bool:
-    """Return whether a deeply nested value has only JSON types and no circular reference."""
-    around: set[int] = set()
-    waiting = [(value, False)]
-    while waiting:
-        item, is_left = waiting.pop()
-        if is_left:
-            around.discard(id(item))
-        elif isinstance(item, (dict, list)):
-            if id(item) in around:
-                return False
-            around.add(id(item))
-            waiting.append((item, True))
-            within = item.values() if isinstance(item, dict) else item
-            waiting.extend((inner, False) for inner in within)
-        elif not isinstance(item, (str, int, float, type(None))):
-            return False
-    return True
-
-
-_ORPHANS: dict[int, list[object]] = {}
-"""Objects waiting to be freed, by native thread ID. A new thread would reuse ``ident``."""
-
-ctypes.pythonapi.Py_IncRef(ctypes.py_object(_ORPHANS))  # or the main thread would free it at exit
-
-
-class ThreadOwned[Held]:
-    """Holds an object that only the thread that created it may free.
-
-    The garbage collector can run in any thread. If another thread collects this wrapper, the object
-    stays alive until its own thread creates the next wrapper.
-    """
-
-    __slots__ = ("_thread", "held")
-
-    def __init__(self, held: Held) -> None:
-        self.held = held
-        self._thread = get_native_id()
-        _ORPHANS.pop(self._thread, None)
-
-    def __del__(self) -> None:
-        if get_native_id() != self._thread:
-            _ORPHANS.setdefault(self._thread, []).append(self.held)
 
 
 def with_selections(expression: str) -> str:

@@ -1,4 +1,4 @@
-"""Evaluates JSONata with jsonata.js in V8, where the faster ``jsonatapy`` is absent or differs.
+"""Evaluates JSONata with jsonata.js in V8.
 
 The JavaScript side is ``labextension/libraries/jsonata.mjs``.
 """
@@ -13,7 +13,7 @@ from typing import Any
 from vgd_kernel.model.errors import NodeMemoryError, NodeTimeoutError
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.services import JavaScript, JavaScriptFactory
-from vgd_kernel.toolkit.js.jsonata_errors import JsonataError, jsonata_error
+from vgd_kernel.toolkit.js.jsonata_errors import JsonataError
 from vgd_kernel.toolkit.js.libraries import process_engine
 
 Convert = Callable[[Any], Any]
@@ -87,9 +87,6 @@ class ReferenceExpression:
     def register(self, name: str, function: Callable[..., Any]) -> None:
         self._functions[name] = function
 
-    def register_override(self, name: str, function: Callable[..., Any]) -> None:
-        """Do nothing: the built-in functions of jsonata.js need no corrections."""
-
     def parse(self) -> None:
         """Prepare the expression.
 
@@ -128,10 +125,10 @@ class ReferenceExpression:
         except BaseException as error:
             isolate.close()
             if isinstance(error, NodeMemoryError):
-                raise JsonataError.verbatim(str(error), "") from None
+                raise JsonataError(str(error)) from None
             if isinstance(error, NodeTimeoutError):
                 late = f"Evaluation timeout after {self._timeout_ms} milliseconds"
-                raise JsonataError.verbatim(f"{late}. Check for infinite loop", "D1012") from None
+                raise JsonataError(f"{late}. Check for infinite loop", "D1012") from None
             raise
         isolate.answer(bytes)  # lets go of the node's context
         _idle.append(isolate)
@@ -140,7 +137,7 @@ class ReferenceExpression:
         except RecursionError:
             outcome = {"error": "The result is nested too deeply. Return only a part of it."}
         if "error" in outcome:
-            raise JsonataError.verbatim(outcome["error"], outcome.get("code", ""))
+            raise JsonataError(outcome["error"], outcome.get("code", ""))
         return outcome.get("value", UNDEFINED)
 
     def _answer(self, inputs: list[Any], question: bytes) -> bytes:
@@ -149,5 +146,5 @@ class ReferenceExpression:
             answer = _encode({"value": (value := self._functions[name](*arguments))})
             inputs += [value] if name.endswith("Context") else []
         except Exception as error:  # noqa: BLE001 - thrown in the expression that called
-            return _encode({"error": jsonata_error(str(error), self._source)})
+            return _encode({"error": str(error)})
         return answer

@@ -1,6 +1,6 @@
 """Evaluates JSONata expressions that only select values from a message, or calculate with them.
 
-jsonata.js returns the message's own objects, but the library returns copies. So paths, filters,
+Starting V8 takes time, and each evaluation in it copies the message. So paths, filters,
 lists and objects of paths, and conditionals between paths are evaluated here. So are formulas
 (`Formula`), which must be exact even for the values of a JavaScript function.
 """

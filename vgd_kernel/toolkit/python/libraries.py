@@ -12,7 +12,7 @@ from functools import cache, lru_cache
 from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
-from threading import Event, Thread, current_thread, main_thread
+from threading import Thread
 from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import REST_RUNS, NodeConfigError, Problem
@@ -158,28 +158,6 @@ def prepare_for_openai() -> None:
     That SDK takes httpx from ``sys.modules`` if it is there, and fails if it is half imported.
     """
     import_module("httpx")
-
-
-def load_on_lasting_thread(name: str) -> None:
-    """Import a library, if it is installed, on a thread that lasts as long as the process.
-
-    One that contains mimalloc 3.3 crashes the process once the thread that loaded it has ended
-    (https://github.com/microsoft/mimalloc/issues/1287).
-    """
-    if name in sys.modules or current_thread() is main_thread():
-        _load(name)
-        return
-    loaded = Event()
-
-    def load_and_stay() -> None:
-        try:
-            _load(name)
-        finally:
-            loaded.set()
-        Event().wait()
-
-    Thread(target=load_and_stay, name=f"owner of {name}", daemon=True).start()
-    loaded.wait()
 
 
 def preload(name: str) -> bool:
