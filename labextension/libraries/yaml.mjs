@@ -1,5 +1,5 @@
 // Exposes js-yaml to `vgd_kernel/toolkit/js/libraries.py`.
-import { load } from 'js-yaml';
+import { dump, load } from 'js-yaml';
 
 const isScalar = value =>
   value === null ||
@@ -28,7 +28,24 @@ function tagged(value, numbers) {
   return ['map', Object.entries(value).map(([key, item]) => [key, tagged(item, numbers)])];
 }
 
-globalThis.libraries.yaml = text => {
-  const value = load(text);
+/** The inverse of `tagged`, for the values that Python sends. */
+function untagged(value, containers) {
+  if (!Array.isArray(value)) return value;
+  const [kind, content] = value;
+  if (kind === 'undefined') return undefined;
+  if (kind === 'number') return Number(content);
+  if (kind === 'date') return new Date(content);
+  if (kind === 'bytes') return Uint8Array.from(content);
+  if (kind === 'alias') return containers[content];
+  const container = kind === 'list' ? [] : Object.create(null); // a key may be __proto__
+  containers.push(container);
+  for (const [key, item] of kind === 'list' ? content.entries() : content)
+    container[key] = untagged(item, containers);
+  return container;
+}
+
+globalThis.libraries.yaml = input => {
+  if (typeof input !== 'string') return dump(untagged(input, []));
+  const value = load(input);
   return isTree(value, new Set()) ? ['tree', value] : tagged(value, new Map());
 };

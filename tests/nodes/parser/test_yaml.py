@@ -13,12 +13,11 @@ from hypothesis import strategies as st
 
 from vgd_kernel.engine import start
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.nodes.parser._yaml_writer import dump_yaml
 from vgd_kernel.nodes.parser.yaml import Yaml
 from vgd_kernel.testing import FakeContext, NodeOutcome, run_node
-from vgd_kernel.toolkit.js.libraries import yaml_reader
+from vgd_kernel.toolkit.js.libraries import yaml_reader, yaml_writer
 
-parse_yaml = yaml_reader(FakeContext())
+parse_yaml, dump_yaml = yaml_reader(FakeContext()), yaml_writer(FakeContext())
 
 SHARED = {"x": 1}
 LONG = "many words make a line that is longer than what a terminal of old could show at once"
@@ -50,6 +49,7 @@ async def run(value: Any) -> NodeOutcome:
             "d: 2026-01-01T00:00:00.000Z\n",
         ),
         (None, "null\n"),
+        ({"__proto__": [-0.0, 0, float("inf")]}, "__proto__:\n  - -0.0\n  - 0\n  - .inf\n"),
         (pd.DataFrame({"day": ["mo"], "price": [1.5]}), "- day: mo\n  price: 1.5\n"),
         ({"count": np.int64(3), "all": np.array([1, 2])}, "count: 3\nall:\n  - 1\n  - 2\n"),
     ],

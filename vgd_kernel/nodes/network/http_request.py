@@ -24,7 +24,6 @@ from vgd_kernel.model.errors import ExpressionError, FlowError, RequestError, Th
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.node import hidden_field
-from vgd_kernel.nodes.network._digest import digest_header
 from vgd_kernel.nodes.network._headers import MARK, Header, drop_unchanged, mark_of, update
 from vgd_kernel.nodes.network._http_call import (
     check_url,
@@ -420,28 +419,8 @@ class Requester:
                 raise
 
     async def _request(self, call: HttpCall) -> HttpAnswer:
-        bare = replace(call, url=without_user(call.url))
-        answer = await self._session.request(bare)
-        challenge = answer.headers.get("www-authenticate")
-        if self._config.authType != "digest" or answer.status != 401 or not challenge:
-            return answer
-        user, password = self._user(call.url)
-        parts = urlsplit(answer.url)
-        path = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
-        try:
-            header = digest_header(
-                challenge,
-                user=user,
-                password=password,
-                method=call.method,
-                path=path,
-                body=call.body or b"",
-            )
-        except FlowError as error:
-            self._ctx.log(f"Digest authentication failed: {error}", level="warn")
-            return answer
-        headers: Mapping[str, str] = {**call.headers, "Authorization": header}
-        return await self._session.request(replace(bare, headers=headers))
+        digest = self._user(call.url) if self._config.authType == "digest" else None
+        return await self._session.request(replace(call, url=without_user(call.url), digest=digest))
 
     def _send_response(self, answer: HttpAnswer, url: str, msg: Message) -> None:
         ctx, kind = self._ctx, self._config.ret

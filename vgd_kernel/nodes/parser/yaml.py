@@ -7,8 +7,7 @@ from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receiv
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import PathText
 from vgd_kernel.model.form import hint
-from vgd_kernel.nodes.parser._yaml_writer import dump_yaml
-from vgd_kernel.toolkit.js.libraries import yaml_reader
+from vgd_kernel.toolkit.js.libraries import yaml_reader, yaml_writer
 from vgd_kernel.toolkit.js.values import type_name
 from vgd_kernel.toolkit.values.typed_inputs import compile_input, compile_target
 
@@ -45,7 +44,8 @@ class Yaml(Node):
         return {key: value for key, value in raw.items() if value or key != "property"}
 
     def start(self, ctx: Context) -> Receive:
-        path, send, parse_yaml = self.property, ctx.send, yaml_reader(ctx)
+        path, send = self.property, ctx.send
+        parse_yaml, dump_yaml = yaml_reader(ctx), yaml_writer(ctx)
         get, put = compile_input(path, "msg", ctx), compile_target(path, "msg", ctx)
 
         def receive(msg: Message) -> None:

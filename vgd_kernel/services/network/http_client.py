@@ -195,6 +195,8 @@ class AiohttpSession:
                     timeout=aiohttp.ClientTimeout(total=call.timeout_s),
                     allow_redirects=call.follow,
                     max_redirects=MAX_REDIRECTS,
+                    # a new one for each call, because it serves only the first origin that it sees
+                    middlewares=call.digest and (aiohttp.DigestAuthMiddleware(*call.digest),),
                     proxy=call.proxy or None,
                     ssl=call.tls or True,
                     server_hostname=call.server_name or None,

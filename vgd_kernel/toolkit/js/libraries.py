@@ -5,7 +5,7 @@ It also provides the JavaScript engine for code that belongs to no run.
 
 import datetime
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any, Literal
 
 from vgd_kernel._dataclasses import dataclass
@@ -14,9 +14,10 @@ from vgd_kernel.model.errors import ExpressionError, PlatformError
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.services import JavaScriptFactory
-from vgd_kernel.toolkit.js.kinds import ObjectValue
-from vgd_kernel.toolkit.js.values import to_milliseconds
+from vgd_kernel.toolkit.js.kinds import ErrorValue, ObjectValue
+from vgd_kernel.toolkit.js.values import in_order, number_text, to_milliseconds, to_text
 from vgd_kernel.toolkit.python.libraries import entry_points
+from vgd_kernel.toolkit.values.table_values import native_list, native_value
 
 SERVICES_GROUP = "vgd.services"
 
@@ -138,6 +139,45 @@ def yaml_reader(ctx: Context) -> Callable[[str], Any]:
     """
     load = library(ctx, "yaml")
     return lambda text: _untagged(load(text), [])
+
+
+def yaml_writer(ctx: Context) -> Callable[[Any], str]:
+    """Return a function that writes an object or array as Node-RED does, with js-yaml.
+
+    The function raises `TypeError` for a value that YAML cannot hold, such as a function.
+    """
+    dump = library(ctx, "yaml")
+    return lambda value: dump(_tagged(value, {}))
+
+
+def _tagged(value: Any, containers: dict[int, tuple[int, Any]]) -> Any:
+    """The inverse of `_untagged`. ``containers`` keeps each one alive, so that its ID is unique."""
+    if isinstance(value, ObjectValue) and value.kind == "Uint8Array":
+        value = bytes(value.values())
+    if isinstance(value, ErrorValue) or (
+        isinstance(value, ObjectValue) and value.kind != "instance"
+    ):
+        raise TypeError("YAML cannot hold this JavaScript object")
+    match value := native_list(native_value(value)):
+        case None | bool() | str():
+            return value
+        case int() | float():
+            return ["number", number_text(value) if value else str(float(value))]  # keeps -0
+        case datetime.datetime():
+            return ["date", to_milliseconds(value)]
+        case bytes() | bytearray():
+            return ["bytes", list(value)]
+        case _ if value is UNDEFINED:
+            return ["undefined", None]
+    if not isinstance(value, (Mapping, list, tuple)):
+        raise TypeError(f"YAML cannot hold {type(value).__name__}")
+    if id(value) in containers:
+        return ["alias", containers[id(value)][0]]
+    containers[id(value)] = len(containers), value
+    if isinstance(value, Mapping):
+        pairs = in_order(value).items()
+        return ["map", [[to_text(key), _tagged(item, containers)] for key, item in pairs]]
+    return ["list", [_tagged(item, containers) for item in value]]
 
 
 def _untagged(value: Any, containers: list[Any]) -> Any:

@@ -296,6 +296,7 @@ class HttpCall:
         tls: The TLS context, or None for the default verification.
         server_name: The name expected in the certificate. Defaults to the URL's host.
         max_bytes: A longer response body fails with ``ETOOLARGE``. 0 means no limit.
+        digest: The user and password for a Digest challenge from the URL's origin.
     """
 
     method: str
@@ -309,6 +310,7 @@ class HttpCall:
     tls: ssl.SSLContext | None = None
     server_name: str = ""
     max_bytes: int = 0
+    digest: tuple[str, str] | None = field(default=None, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
