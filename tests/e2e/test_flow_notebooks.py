@@ -29,6 +29,7 @@ def test_a_flow_file_opens_as_a_notebook_with_its_positions(lab: Lab, page: Page
     picture(page, "flow-as-notebook")
 
 
+@pytest.mark.exhaustive
 def test_a_starter_of_the_launcher_is_a_notebook_that_runs(lab: Lab, page: Page) -> None:
     open_lab(page, lab)
     prepare(page)

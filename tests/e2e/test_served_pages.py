@@ -285,6 +285,7 @@ def raise_alarm(client, name="repairs", pump=ALARM["pump"]):
     return wait_until(lambda: links()[before:])[0]
 
 
+@pytest.mark.exhaustive
 def test_a_technician_answers_on_a_phone_after_a_restart(server, phone, page):
     status = deploy_repairs(server, credentials={"token": PASSWORD})
     assert [each["method"] for each in status["urls"]] == ["GET", "POST"] * 2

@@ -17,6 +17,7 @@ import vgd_kernel as vgd
 pytestmark = [
     pytest.mark.asyncio,
     pytest.mark.needs("mosquitto", "mosquitto-clients", "postgresql", "pgbouncer"),
+    pytest.mark.exhaustive,
 ]
 
 

@@ -14,7 +14,7 @@ import yaml
 from nbclient import NotebookClient
 from postgres_server import postgres
 
-pytestmark = [pytest.mark.integration, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.integration, pytest.mark.timeout(600), pytest.mark.exhaustive]
 
 PAGE = Path(__file__).parents[2] / "notebooks/reference/git-and-ci.md"
 WORKFLOW = ".github/workflows/sales.yml"

@@ -20,6 +20,7 @@ pytestmark = [
     pytest.mark.asyncio,
     pytest.mark.needs("mosquitto"),
     pytest.mark.usefixtures("no_leak"),
+    pytest.mark.exhaustive,
 ]
 
 SLOW = """import asyncio, pathlib

@@ -13,7 +13,12 @@ from vgd_kernel.features.deployments import link
 from vgd_kernel.features.deployments.control import placement_state
 from vgd_kernel.features.deployments.lease import LEASE_S
 
-pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.defaults("deployments")]
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.asyncio,
+    pytest.mark.defaults("deployments"),
+    pytest.mark.exhaustive,
+]
 
 HOLD_THE_GIL = """
 import ctypes, os

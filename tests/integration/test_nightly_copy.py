@@ -19,7 +19,7 @@ import vgd_kernel as vgd
 from vgd_kernel.cli.main import main
 from vgd_kernel.services.client import Client
 
-pytestmark = pytest.mark.needs("postgresql")
+pytestmark = [pytest.mark.needs("postgresql"), pytest.mark.exhaustive]
 
 TABLES = [
     "orders", "payments", "customers", "products", "prices", "refunds", "stock", "visits",

@@ -61,6 +61,7 @@ def run(command, folder, environment):
     return done.stdout
 
 
+@pytest.mark.exhaustive
 def test_the_main_job_runs_without_the_optional_features(product):
     command = (sys.executable, "-m", "pytest", "-q", "tests/test_main_job.py")
     run(command, product, {**os.environ, "PYTHONPATH": str(product)})

@@ -48,6 +48,7 @@ async def test_a_machine_joins_hosts_a_flow_is_revoked_and_joins_again(
         await until(lambda: service.describe("plant")["state"] == "running")
 
 
+@pytest.mark.exhaustive
 async def test_a_plain_scheduler_with_our_certificates_is_joined_and_others_are_not(
     tmp_path, processes, port
 ):

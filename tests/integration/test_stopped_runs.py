@@ -14,7 +14,12 @@ from vgd_kernel.features.jobs.running.notebook_client import MAX_PRINTED
 from vgd_kernel.features.jobs.running.process import MAX_LOG_BYTES, TAIL_BYTES
 from vgd_kernel.features.jobs.running.runner import Runner
 
-pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.asyncio,
+    pytest.mark.usefixtures("no_leak"),
+    pytest.mark.exhaustive,
+]
 
 DUE = "2026-03-29T00:30:00+01:00"
 

@@ -184,13 +184,18 @@ def pytest_configure(config):
 
 
 def _left_to_other_turns(items):
-    """Yield four fifths of each file's rotating tests. If it has no others, its first one stays."""
+    """Yield four fifths of each file's rotating tests.
+
+    If a file has several, and no others, the first one stays: it is the most ordinary.
+    """
     files = defaultdict(list)
     for item in items:
         if tier_of(item) != "long":
             files[item.nodeid.partition("::")[0]].append(item)
     for file, tests in files.items():
-        cases = tests[1:] if all(map(rotates, tests)) else list(filter(rotates, tests))
+        cases = list(filter(rotates, tests))
+        if len(cases) == len(tests) > 1:
+            del cases[0]
         yield from set(cases) - set(rotation.due(file, cases))
 
 

@@ -19,7 +19,7 @@ from vgd_kernel.features.ai.nodes.chat_model import ChatModel
 from vgd_kernel.model import installed
 from vgd_kernel.toolkit.security.confinement import Policy
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.exhaustive]
 
 MODELS = {
     "compatible": {},

@@ -11,7 +11,7 @@ from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running.folder import warning_of
 from vgd_kernel.features.jobs.running.runner import Runner
 
-pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
+pytestmark = [pytest.mark.asyncio, pytest.mark.integration, pytest.mark.exhaustive]
 
 BUILD = """
 import vgd_kernel as vgd
