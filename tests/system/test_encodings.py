@@ -1,35 +1,86 @@
-"""*load* and *read table* guess the same encoding, for short tables and for long paragraphs."""
+"""*load* and *read table* decode the same way, and name a code page that they assume."""
 
 import pytest
 
+from vgd_kernel import Flow
+from vgd_kernel.features.documents.reading.pages import declared_encoding
 from vgd_kernel.features.documents.reading.reader import decode
 from vgd_kernel.features.tables.formats.encodings import decoded, encoding_of
+from vgd_kernel.features.tables.formats.options import Options, TableError
+from vgd_kernel.features.tables.formats.reader import read_table
+
+WESTERN = (
+    "Müller", "Café", "£5", "20°C", "€", "½", "°", "Acme™", "O’Brien", "5±1 µm", "Größe", "Peña",
+    "DESCRIÇÃO", "AÇÃO", "GRÖßE", "ÖL", "Århus", "Nestlé®", "„Fuß“", "plain",
+)  # fmt: skip
+
+
+def assert_decoded(data, text):
+    assert decode(data).text == text
+    assert decoded(data, encoding_of(data, "", is_whole=True)) == text
+
+
+@pytest.mark.parametrize(
+    ("encoding", "mark"),
+    [
+        ("cp1252", ""),
+        *((x, y) for x in ("utf-8", "utf-16-le", "utf-16-be") for y in ("", "\ufeff")),
+    ],
+)
+def test_small_western_tables(encoding, mark):
+    for word in WESTERN:
+        for rows in (1, 40):
+            text = "name,count\n" + f"{word},1\n" * rows
+            assert_decoded((mark + text).encode(encoding), text)
 
 
 @pytest.mark.parametrize(
     ("encoding", "text"),
     [
-        ("cp1250", "miasto;ilość\nŁódź;3\nGdańsk;4\n"),
-        ("iso8859_2", "Zażółć gęślą jaźń."),
-        ("iso8859_2", "Kraków,Dąbrowski\nPoznań,Wiśniewski\nElbląg,Śliwa\n"),
-        ("iso8859_2", "Popis,Děkujeme za vaši objednávku\nStav,Zboží bude odesláno zítra\n"),
-        ("iso8859_15", "Le cœur du réseau coûte 20 € à l'unité."),
-        ("cp1252", "Größe;Maß\n10½;5±1 µm\nCafé;20 €\n"),
-        ("cp1252", "Crème brûlée;1¼ l;4 €;Ø 20 cm\n"),
-        ("cp852", "Zażółć gęślą jaźń."),
-        ("cp1254", "Pompa bakım görür ve rulmanları değiştirilir."),
-        ("cp1252", "size;error\n¼;±5\n"),
-        ("iso8859_5", "Насос обслуживается каждые две тысячи часов работы."),
-        ("cp932", "ポンプは二千時間ごとに点検し、軸受を交換してください。" * 9),
-        ("gbk", "水泵每运行两千小时需要进行一次维护，并且应当更换轴承。" * 9),
+        ("cp932", "都市,数量\n東京,3\nおおさか,4\nポンプ,5\n"),
+        ("euc_jp", "都市,数量\n東京,3\nおおさか,4\nポンプ,5\n"),
+        ("gbk", "城市,数量\n北京,3\n上海,4\n广州,5\n"),
+        ("big5", "城市,數量\n臺北,3\n高雄,4\n"),
+        ("cp949", "도시,수량\n서울,3\n부산,4\n"),
     ],
     ids=lambda value: value if value.isascii() else "",
 )
-def test_both_nodes_read_a_legacy_encoding(encoding, text):
-    data = text.encode(encoding)
-    assert decode(data).text == text
-    assert decoded(data, encoding_of(data, "", is_whole=True)) == text
+def test_east_asian_code_pages(encoding, text):
+    assert_decoded(text.encode(encoding), text)
 
 
-def test_a_document_with_one_damaged_byte_is_loaded_and_marked_as_guessed():
-    assert decode("Größe\n".encode() + b"caf\xe9") == ("Größe\ncaf\ufffd", "utf-8")
+@pytest.mark.parametrize("encoding", ["utf-8", "cp1252"])
+def test_the_only_accent_is_far_down(encoding):
+    text = "id,name\n" + "".join(f"{n},some item\n" for n in range(60_000)) + "60000,Müller\n"
+    assert read_table(text.encode(encoding), Options()).frame["name"].iloc[-1] == "Müller"
+
+
+def test_a_sample_may_end_inside_its_only_accent():
+    assert encoding_of("name\ncafé".encode()[:-1], "", is_whole=False) == "utf-8"
+
+
+def test_a_damaged_utf8_file_is_refused():
+    data = "name,n\nGröße,1\n".encode() + b"caf\xe9,2\n"
+    with pytest.raises(TableError, match="line 3 is not valid utf-8"):
+        read_table(data, Options())
+    with pytest.raises(ValueError, match="byte 20 is not valid utf-8"):
+        decode(data)
+
+
+def test_a_declared_encoding_wins():
+    data = "city,n\nŁódź,1\n".encode("cp1250")
+    reading = read_table(data, Options(encoding="cp1250"))
+    assert (reading.frame["city"][0], reading.assumed_encoding) == ("Łódź", "")
+    assert decode(data, "cp1250") == ("city,n\nŁódź,1\n", "")
+    assert declared_encoding("<meta charset=ISO-8859-1>é".encode()) == "cp1252"
+
+
+def test_the_status_names_the_code_page_of_any_file(tmp_path):
+    (tmp_path / "1.csv").write_text("name,n\nSmith,1\n", "cp1252")
+    (tmp_path / "2.csv").write_text("name,n\nMüller,2\n", "cp1252")
+    flow = Flow()
+    step = flow.read_table(str(tmp_path))
+    statuses = flow.run(wait=True).engine.statuses()
+    assert step.output()["name"].tolist() == ["Smith", "Müller"]
+    expected = '2 rows, 2 columns, read as cp1252 ("Müller"); set Encoding if that is wrong'
+    assert statuses[step.id].text == expected

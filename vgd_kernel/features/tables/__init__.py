@@ -77,5 +77,5 @@ FEATURE = Feature(
         "notebook.watch:WatchedStep",
         "notebook.watch:watch",
     ),
-    libraries=("fsspec", "openpyxl", "polars", "python_calamine"),
+    libraries=("chardet", "fsspec", "openpyxl", "polars", "python_calamine"),
 )

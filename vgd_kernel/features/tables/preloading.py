@@ -24,6 +24,6 @@ def modules() -> Iterator[str]:
     """Prepare the process as a run does, and yield the modules to import."""
     limit_reservations(whole_environment())  # the libraries read its variables as they load
     # A package precedes its modules, or another thread that imports it could meet a deadlock.
-    yield from ("numpy", "pyarrow", "pandas", "pyarrow.pandas_compat", "pyarrow.parquet")
+    yield from ("numpy", "pyarrow", "pandas", "pyarrow.pandas_compat", "pyarrow.parquet", "chardet")
     yield from (f"{_TABLES}.nodes.read_table", f"{_TABLES}.steps.step")
     yield from (f"{_TABLES}.formats.reader", f"{_TABLES}.plan.planner")

@@ -111,11 +111,3 @@ def test_the_first_row_is_read_right(text: str, first: dict[str, Any], warning: 
 @pytest.mark.exhaustive
 def test_an_empty_field_of_a_file_without_a_header_is_a_column() -> None:
     assert read_csv("1;Rent;-850,00;;X\n2;Fuel;-4,20;;X\n").frame.shape == (2, 5)
-
-
-@pytest.mark.exhaustive
-def test_only_an_uncertain_encoding_is_a_warning() -> None:
-    assert read_table("a,b\nKöln,5 €".encode("cp1252"), Options()).warnings == []
-    unclear = "a,b\nPoznań,1".encode("cp1250")
-    assert "is a guess" in read_table(unclear, Options()).warnings[0]
-    assert read_table(unclear, Options(encoding="cp1250")).warnings == []

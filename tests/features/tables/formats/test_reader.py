@@ -142,20 +142,6 @@ def test_cells_and_rows_that_readers_get_wrong(data: str, values: list[Any], war
     assert len(reading.warnings) == bool(warning)
 
 
-@pytest.mark.parametrize(
-    ("encoding", "words"),
-    [
-        ("cp1250", "Łódź Kraków Gdańsk Białystok"),
-        ("cp1254", "İstanbul Eskişehir Muğla Çankırı"),
-        ("cp1251", "Москва Новосибирск Екатеринбург Казань"),
-        ("cp932", "東京都 大阪府 さいたま市 ほっかいどう"),
-    ],
-)
-def test_other_alphabets_are_recognised(encoding: str, words: str) -> None:
-    data = "x;n\n" + "".join(f"{word};1\n" for word in words.split())
-    assert cells(read(data.encode(encoding)), "x") == words.split()
-
-
 def test_what_was_guessed_can_be_set() -> None:
     reading = read("1;2\n3;4\n5;6\n")
     assert list(reading.frame) == ["column 1", "column 2"]
@@ -243,7 +229,8 @@ def test_any_bytes_are_a_table_or_a_message(data: bytes) -> None:
     try:
         frame = read(data).frame
     except FlowError as error:
-        assert str(error).startswith("the message")  # noqa: PT017 - either outcome is right
+        named = ("the message", "Could not decompress the message")  # bytes may begin as gzip does
+        assert str(error).startswith(named)  # noqa: PT017 - either outcome is right
     else:
         assert frame.columns.is_unique
 

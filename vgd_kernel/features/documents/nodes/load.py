@@ -25,6 +25,7 @@ from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, c
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.node import FindService
+from vgd_kernel.system.encodings import describe_assumption
 from vgd_kernel.toolkit.llm.outside_text import marked
 from vgd_kernel.toolkit.runtime.append_log import recorder_of
 from vgd_kernel.toolkit.runtime.folders import Input, absolute_file, inputs_named
@@ -82,7 +83,7 @@ class Load(Node):
         reaches="files, network",
         guarded=True,
         labels=(Label("load {path}"),),
-        modules=("pypdfium2", "anydoc", "openpyxl", "markdown_it", "charset_normalizer"),
+        modules=("pypdfium2", "anydoc", "openpyxl", "markdown_it", "chardet"),
         extra="vectors",
         tags=("rag", "pdf", "word", "markdown", "html", "excel", "folder", "url", "read", "ocr"),
         form={
@@ -184,7 +185,7 @@ class LoadHandler:
         gaps: dict[str, list[str]] = {}
         self._log_unopened(plan, msg)
         documents: list[Document] = []
-        sent = 0
+        sent, assumption = 0, ""
 
         def message(**last: Any) -> Message:
             result = clone({**msg, "payload": None})
@@ -217,7 +218,7 @@ class LoadHandler:
                 ctx.log(skipped[item.source], level="warn", msg=msg)
             if following:
                 read += 1
-                self._warn_of_guess(item, following[0], msg)
+                assumption = self._warn_of_guess(item, following, msg) or assumption
                 if documents:
                     ctx.send(message())
                     sent += 1
@@ -226,7 +227,10 @@ class LoadHandler:
         if recorder := recorder_of(ctx):
             await asyncio.to_thread(self._record, recorder, plan, began_s)
         unread = unread_status(skipped, gaps)
-        ctx.status("yellow" if unread or not read else "green", "dot", f"{read:,} read{unread}")
+        text = f"{read:,} read{unread}"
+        if assumption:
+            text += f", assumed {assumption}; set Encoding if that is wrong"
+        ctx.status("yellow" if unread or not read else "green", "dot", text)
         return message(path=plan.path, sources=sources, skipped=skipped, gaps=gaps, **plan.on_disk)
 
     async def _read_with_status(self, item: Item, status: str) -> tuple[list[Document], list[str]]:
@@ -275,12 +279,14 @@ class LoadHandler:
         for warning in warnings:
             self._ctx.log(warning, level="warn", msg=msg)
 
-    def _warn_of_guess(self, item: Item, document: Document, msg: Message) -> None:
-        if guess := document["metadata"].get("encoding"):
-            text = (
-                f"{item.name} is not UTF-8 and was read as {guess}. If that is wrong, set Encoding."
-            )
-            self._ctx.log(text, level="warn", msg=msg)
+    def _warn_of_guess(self, item: Item, documents: list[Document], msg: Message) -> str:
+        """Log and return the code page that was assumed for a file, if any."""
+        if not (guess := documents[0]["metadata"].get("encoding")):
+            return ""
+        assumption = describe_assumption("\n".join(x["text"] for x in documents), guess) or guess
+        text = f"{item.name} is not UTF-8 and was read as {assumption}."
+        self._ctx.log(f"{text} If that is wrong, set Encoding.", level="warn", msg=msg)
+        return str(assumption)
 
     def _read(
         self, item: Item, progress: Callable[[str], None]

@@ -4,7 +4,7 @@ from vgd_kernel.features.documents.model import Document
 from vgd_kernel.features.documents.reading import ocr, pages
 from vgd_kernel.features.documents.reading.context import ReadContext
 from vgd_kernel.features.documents.reading.office_xml import open_zip, parse_xml, resolve
-from vgd_kernel.system.encodings import detect_encoding, marked_encoding
+from vgd_kernel.system.encodings import detect_encoding
 
 
 def read_epub(data: bytes, reading: ReadContext) -> list[Document]:
@@ -30,7 +30,7 @@ def read_epub(data: bytes, reading: ReadContext) -> list[Document]:
                 reading.gaps.append(f"chapter {name} is not in the file")
                 continue
             content = archive.read(name)
-            text = content.decode(marked_encoding(content) or detect_encoding(content), "replace")
+            text = content.decode(detect_encoding(content))
             documents += pages.read_html(text.lstrip("\ufeff"), reading, is_book=True)
         kinds = {files[each.get("id")]: each.get("media-type", "") for each in book.iter("{*}item")}
         pictures = (name for name in kinds if kinds[name].startswith("image/") and name in names)

@@ -17,6 +17,7 @@ import olefile
 from vgd_kernel.features.documents.model import Document
 from vgd_kernel.features.documents.reading import ocr
 from vgd_kernel.features.documents.reading.context import MAX_DEPTH, ReadContext
+from vgd_kernel.features.documents.reading.pages import codec_of
 from vgd_kernel.system.encodings import detect_encoding
 
 _OUTLOOK_HEADERS = {"From": "0C1A", "To": "0E04", "Cc": "0E03", "Subject": "0037"}
@@ -41,12 +42,13 @@ def read_mail(data: bytes, reading: ReadContext) -> list[Document]:
             content = part.get_payload(decode=True) or b""
         if any("Base64" in type(defect).__name__ for defect in part.defects):
             reading.gaps.append(f"the encoding of its part {name} is damaged")
+        charset = codec_of(part.get_content_charset(""))
         if kind in ("text/plain", "text/html") and not filename:
-            body += _body(name, content, _charset(part, content), reading)
+            body += _body(name, content, charset, reading)
         elif kind.startswith("image/"):
             attached += ocr.read_pictures([(name, content)], reading)
         else:
-            attached += reading.attachment(name, content, _charset(part, content))
+            attached += reading.attachment(name, content, charset)
     names = ("From", "To", "Cc", "Date", "Subject")
     return _message({name: str(message.get(name, "")) for name in names}, body) + attached
 
@@ -72,17 +74,6 @@ def _parts(part: Any, reading: ReadContext) -> Iterator[Any]:
             yield from _parts(child, reading)
     elif not kind.endswith("-signature"):
         yield part
-
-
-def _charset(part: Any, content: bytes) -> str:
-    """Return the declared encoding, unless it is wrong."""
-    name: str = part.get_content_charset("")
-    name = {"iso-8859-1": "cp1252", "gb2312": "gb18030"}.get(name, name)
-    try:
-        content.decode(name)
-    except LookupError, ValueError:
-        return ""
-    return name
 
 
 def _body(name: str, content: bytes, encoding: str, reading: ReadContext) -> list[Document]:

@@ -1,6 +1,7 @@
 """Reads the visible text of HTML pages by heading, without menus and scripts."""
 
 import base64
+import codecs
 import re
 from string import ascii_lowercase
 from typing import Any
@@ -57,14 +58,21 @@ _CHARSET = re.compile(rb"""<meta[^>]{0,200}charset\s*=\s*["']?([\w-]+)""", re.I)
 
 
 def declared_encoding(data: bytes) -> str:
-    """Return a page's declared encoding; empty if it is UTF or the data is valid UTF-8."""
+    """Return the codec that a page declares, if any."""
     declared = _CHARSET.search(data, 0, 2048)
-    name = declared[1].decode().lower() if declared else ""
+    name = codec_of(declared[1].decode()) if declared else ""
+    return (
+        "" if name.startswith("utf-16") else name
+    )  # or the declaration could not be read as ASCII
+
+
+def codec_of(charset: str) -> str:
+    """Return the codec that browsers use for a charset; empty if it is ASCII or unknown."""
     try:
-        data.decode()
-    except UnicodeDecodeError:
-        return "" if name.startswith("utf") else {"iso-8859-1": "cp1252"}.get(name, name)
-    return ""
+        name = codecs.lookup(charset).name
+    except LookupError, ValueError:
+        return ""
+    return {"ascii": "", "gb2312": "gb18030", "iso8859-1": "cp1252"}.get(name, name)
 
 
 def read_html(text: str, reading: ReadContext, *, is_book: bool = False) -> list[Document]:

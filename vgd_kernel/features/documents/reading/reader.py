@@ -84,6 +84,7 @@ _TEXT_READERS = {
 
 
 _ANSI_COLORS = re.compile(r"\x1b\[[\d;]*m")
+_BINARY = "it contains binary data instead of text"
 _CONTROLS = re.compile(r"[\0-\x08\x0e-\x1f]")
 
 
@@ -303,27 +304,22 @@ def decode(data: bytes, encoding: str = "") -> Decoded:
     Raises:
         ValueError: It is not text, or not in that encoding.
     """
-    encoding = marked_encoding(data) or encoding
+    declared = marked_encoding(data) or encoding
+    encoding = declared or detect_encoding(data)
     try:
-        text, guess = (data.decode(encoding), "") if encoding else _guessed(data)
+        text = data.decode(encoding)
     except LookupError:
         raise ValueError(f'unknown encoding "{encoding}". Use a name such as cp1252') from None
     except UnicodeDecodeError as error:
+        if not declared and b"\0" in data:
+            raise ValueError(_BINARY) from None
         raise ValueError(
             f"byte {error.start} is not valid {error.encoding}. Set the encoding"
         ) from None
     text = _ANSI_COLORS.sub("", text.rstrip("\0\x1a").lstrip("\ufeff"))
     if "\0" in text:
         if len(_CONTROLS.findall(text, 0, 8192)) > 2:
-            raise ValueError("it contains binary data instead of text")
+            raise ValueError(_BINARY)
         text = text.replace("\0", "")  # a stray one, as exports of databases have
+    guess = "" if declared or encoding.startswith("utf") else encoding
     return Decoded(text.replace("\r\n", "\n").replace("\r", "\n"), guess)
-
-
-def _guessed(data: bytes) -> Decoded:
-    """Decode with the detected encoding. Valid UTF-8 never occurs by chance, so it is no guess."""
-    encoding = detect_encoding(data)
-    try:
-        return Decoded(data.decode(encoding), "" if encoding == "utf-8" else encoding)
-    except UnicodeDecodeError:  # a few damaged bytes do not cost the whole document
-        return Decoded(data.decode(encoding, "replace"), encoding)

@@ -63,6 +63,7 @@ def joined(parts: list[Part], options: Options) -> Reading:
     counts = [count for _, part in parts for count in row_counts(part)]
     combined.parts = [_file_part(*file, count) for file, count in zip(files, counts, strict=True)]
     combined.sheet_choice = _sheet_choice(parts)
+    combined.assumed_encoding = next(filter(None, (x.assumed_encoding for _, x in files)), "")
     combined.frame = frames[0]
     without_zone = []
     if len(parts) > 1:

@@ -115,7 +115,7 @@ def read_delimited(path: Path, options: Options, reading: Reading) -> Cells:
         _refuse_binary(text[:8192])
         rows, dialect = split(text, dialect_of(text, options))
         header = _header(rows, dialect, encoding, options, reading)
-        report_encoding(data, encoding, options, reading)
+        report_encoding(text, encoding, options, reading)
         if dialect.stray_line:
             reading.warnings.append(
                 f"Line {dialect.stray_line} has a misplaced quote, so its cells may be joined or "
@@ -252,8 +252,9 @@ def _read_large(path: Path, options: Options, reading: Reading) -> Cells | None:
             return _read_utf8(file, encoding, options, reading)
     data = path.read_bytes()
     encoding = encoding_of(data, options.encoding, is_whole=True)
-    report_encoding(data, encoding, options, reading)
-    return _read_utf8(pa.BufferReader(decoded(data, encoding).encode()), encoding, options, reading)
+    text = decoded(data, encoding)
+    report_encoding(text, encoding, options, reading)
+    return _read_utf8(pa.BufferReader(text.encode()), encoding, options, reading)
 
 
 def _read_utf8(file: Any, encoding: str, options: Options, reading: Reading) -> Cells | None:

@@ -3,7 +3,10 @@
 import codecs
 
 from vgd_kernel.features.tables.formats.options import Options, Reading, TableError
-from vgd_kernel.system.encodings import detect_encoding, is_certain, marked_encoding
+from vgd_kernel.system.encodings import describe_assumption, detect_encoding, marked_encoding
+
+_NON_ASCII = bytes(range(128, 256))
+"""These are removed from the end of a sample, which may end inside a character."""
 
 
 def encoding_of(data: bytes, named: str, *, is_whole: bool) -> str:
@@ -23,19 +26,15 @@ def encoding_of(data: bytes, named: str, *, is_whole: bool) -> str:
                 field="encoding",
             ) from None
         return codecs.lookup(named).name
-    return detect_encoding(data, is_whole=is_whole)
+    return detect_encoding(data if is_whole else data.rstrip(_NON_ASCII))
 
 
-def report_encoding(data: bytes, encoding: str, options: Options, reading: Reading) -> None:
-    """Note a guessed legacy encoding; warn if another one may be right."""
-    if encoding.startswith("utf") or options.encoding:
-        return
-    text = f"The file is not UTF-8 and was read as {encoding}"
-    if is_certain(data, encoding):
-        reading.notes.append(f"{text}. Check that special characters look correct.")
-    else:
-        reading.warnings.append(
-            f'{text}, which is a guess. Check the special characters, and set "Encoding".'
+def report_encoding(text: str, encoding: str, options: Options, reading: Reading) -> None:
+    """Record a code page that was assumed, for the status and as a note."""
+    if not options.encoding and (assumption := describe_assumption(text, encoding)):
+        reading.assumed_encoding = assumption
+        reading.notes.append(
+            f'The file is not UTF-8 and was read as {assumption}. If that is wrong, set "Encoding".'
         )
 
 

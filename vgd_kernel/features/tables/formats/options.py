@@ -209,6 +209,7 @@ class Reading:
         tables: The Excel tables and defined names in a workbook.
         area: The part of the sheet that was read, unless it is all of it.
         sheet_choice: Words for the status if the reader chose one of several sheets or tables.
+        assumed_encoding: The code page that was detected, with a word that depends on it.
         notes: Sentences about deliberate omissions and changes.
         warnings: Sentences about invalid or ambiguous data.
         rules: Parsing rules by column.
@@ -237,6 +238,7 @@ class Reading:
     tables: list[str] = field(default_factory=list)
     area: Area | None = None
     sheet_choice: str = ""
+    assumed_encoding: str = ""
     notes: list[str] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
     rules: dict[str, Rule] = field(default_factory=dict)

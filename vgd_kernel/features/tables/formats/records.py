@@ -70,7 +70,7 @@ def read_json(path: Path, options: Options, reading: Reading) -> Cells:
     encoding = encoding_of(data, options.encoding, is_whole=True)
     reading.guesses["encoding"] = reading.arguments["encoding"] = encoding
     text = decoded(data, encoding)
-    report_encoding(data, encoding, options, reading)
+    report_encoding(text, encoding, options, reading)
     long: list[str] = []
 
     def real(digits: str) -> float:

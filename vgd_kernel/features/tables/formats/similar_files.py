@@ -160,7 +160,7 @@ def _opened(source: Source, layout: PlainLayout, options: Options) -> _File:
     if has_quoted_marker(body, '"'):
         return _File(source, reading)
     reading.guesses |= {"encoding": encoding, "headerRow": "1", "footerRows": "0"}
-    report_encoding(data, encoding, options, reading)
+    report_encoding(text, encoding, options, reading)
     if b'"' in body:
         note_empty_strings(pa.BufferReader(b"\n" + body), options, reading)
     return _File(source, reading, data, body)

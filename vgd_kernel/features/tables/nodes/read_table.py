@@ -67,7 +67,9 @@ _WITH_SHEETS = {"format": ["", "excel", "sqlite", "json"]}
 
 
 _PROGRESS_S = 0.5
-_REUSED_FIELDS = ("frame", "notes", "warnings", "files", "lines", "parts", "sheet_choice")
+_REUSED_FIELDS = (
+    "frame", "notes", "warnings", "files", "lines", "parts", "sheet_choice", "assumed_encoding",
+)  # fmt: skip
 _SEPARATOR_KEYS = {"\t": "tab", " ": "space"}
 
 
@@ -115,6 +117,8 @@ class ReadTable(TableFileNode):
     - A last row labeled `Total` or `Average` is skipped if one of its numbers fits its column
       within 0.1%, and one without a label if all are sums. A second summary row is then skipped
       too, as is a single text below a total or an empty row. Set **Footer rows** to decide.
+    - Unicode, Windows-1252 and the Chinese, Japanese and Korean code pages are detected. Any other
+      file is read as Windows-1252 unless you set **Encoding**, such as `cp1250` or `cp1251`.
     - A cell that is merged across rows fills each of them.
     - A CSV file with only a header has no types, unless you set them.
     - A row that is wider than the header adds a column, with a warning.
@@ -612,4 +616,6 @@ def _report_reading(ctx: Context, reading: Reading, began_s: float) -> None:
     rows, columns = reading.frame.shape  # all that a deferred table shares with a DataFrame
     text = f"{counted(rows, 'row')}, {counted(columns, 'column')}"
     text += f", {reading.sheet_choice}" if reading.sheet_choice else ""
+    if reading.assumed_encoding:
+        text += f", read as {reading.assumed_encoding}; set Encoding if that is wrong"
     show_result(ctx, text, reading.warnings, began_s)
