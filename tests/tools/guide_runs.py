@@ -116,11 +116,12 @@ class Guide:
         mailbox: The emails that they have sent.
     """
 
-    def __init__(self, work: Path, until_the_end: ExitStack) -> None:
+    def __init__(self, work: Path, until_the_end: ExitStack, source: Path) -> None:
         self._work = work
         self.folder = work / "notebooks"
-        shutil.copytree(NOTEBOOKS, self.folder, ignore=ignore_patterns("runs"))
-        add_checks(self.folder)
+        shutil.copytree(source, self.folder, ignore=ignore_patterns("runs"))
+        if source == NOTEBOOKS:  # the checks use the variables of today's notebooks
+            add_checks(self.folder)
         variables = whole_environment() | server_variables() | {"VGD_WORKERS": "2"}
         self.mailbox = until_the_end.enter_context(mail_server())
         variables["VGD_HTTP_PORT"] = str(free_port())
@@ -185,6 +186,6 @@ class Guide:
 
 
 @contextmanager
-def running_guide(work: Path) -> Iterator[Guide]:
+def running_guide(work: Path, source: Path = NOTEBOOKS) -> Iterator[Guide]:
     with ExitStack() as until_the_end:
-        yield Guide(work, until_the_end)
+        yield Guide(work, until_the_end, source)

@@ -25,16 +25,22 @@ LATEST = "0.3.0.dev4"
 COMMITS = RELEASES | SNAPSHOTS | BASELINES | {LATEST: "ebaa15fa1"}
 
 
+def git(*arguments: str) -> bytes:
+    """Return the output of a git command that reads the history."""
+    done = subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, check=False)
+    assert done.returncode == 0, f"Run `git fetch --unshallow` first: {done.stderr.decode()}"
+    return done.stdout
+
+
+def extract(release: str, folder: Path, *paths: str) -> None:
+    """Write some files and folders of a release or snapshot into a folder."""
+    with tarfile.open(fileobj=io.BytesIO(git("archive", COMMITS[release], *paths))) as archive:
+        archive.extractall(folder)
+
+
 def unpack(release: str, folder: Path) -> str:
     """Unpack a release or snapshot; return the PYTHONPATH under which it replaces today's code."""
-    parts = ("vgd_kernel", "server_ext/vgd_server", "pyproject.toml")
-    commit = COMMITS[release]
-    done = subprocess.run(
-        ["git", "archive", commit, *parts], cwd=ROOT, capture_output=True, check=False
-    )
-    assert done.returncode == 0, f"Run `git fetch --unshallow` first: {done.stderr.decode()}"
-    with tarfile.open(fileobj=io.BytesIO(done.stdout)) as archive:
-        archive.extractall(folder)
+    extract(release, folder, "vgd_kernel", "server_ext/vgd_server", "pyproject.toml")
     groups = tomllib.loads((folder / "pyproject.toml").read_text())["project"]["entry-points"]
     metadata = folder / f"visualgriddev-{release}.dist-info"
     metadata.mkdir()
