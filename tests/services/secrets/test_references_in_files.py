@@ -6,6 +6,7 @@ import os
 import sys
 
 import pytest
+from orders_api import orders_api
 
 from vgd_kernel import Flow
 from vgd_kernel.app import secret_store
@@ -112,3 +113,22 @@ def test_servers_and_their_jobs_refuse_supplied_secrets(tmp_path, monkeypatch, c
     assert "VGD_SECRET_VALUE_SALES_DB" not in os.environ
     assert "Ignoring VGD_SECRET_VALUE_SALES_DB" in caplog.text
     assert secret_store(installed()).missing(entries)
+
+
+def test_a_run_does_not_need_the_secret_of_a_disabled_node(capsys):
+    flow = Flow()
+    flow.inject(1, once=True).debug(id="out")
+    flow.add("sql", d=True, engine="server", query="SELECT 1", credentials={"url": WITH_SECRET})
+    flow.save("load.flow.json")
+    assert main(["run", "load.flow.json", "--until-idle", "--json"]) == 0
+    assert json.loads(capsys.readouterr().out)["msg"]["payload"] == 1
+
+
+def test_a_flow_parameter_fills_a_url_that_is_a_credential():
+    flow = Flow()
+    flow["tab"].configure(parameters={"CHANNEL": "sales"})
+    with orders_api() as api:
+        url = api.url.replace("http", "json") + "/${CHANNEL}"
+        flow.inject("Done") >> flow.add("notify", credentials={"url": url})
+        flow.run(wait=True).stop()
+    assert [request["path"] for request in api.requests] == ["/sales"]
