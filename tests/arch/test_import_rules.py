@@ -32,6 +32,7 @@ def test_a_feature_imports_the_core_and_what_a_required_feature_exports():
         (["services.x > features.low.model"], "the core imports no feature"),
         (["vgd_server.app > features.low.model"], "the core imports no feature"),
         (["testing.replay > features.low.model"], "the core imports no feature"),
+        (["cli.serve > operator.spec"], "that path is for users"),
         (["features.jobs.a > features.low.model"], "the product imports no optional feature"),
         (["features.low.server > vgd_server.base"], "what needs Tornado"),
         (["features.low.cli > features.low.extension"], "what needs Tornado"),
