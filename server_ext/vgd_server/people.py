@@ -51,9 +51,8 @@ class Person:
     has_confirmed_share: bool = False
 
     def header(self) -> str:
-        """Return the person as the value of `HEADER`; older releases lack the newer fields."""
-        newer = ("may_edit", "has_confirmed_share")
-        return json.dumps({k: v for k, v in asdict(self).items() if v or k not in newer})
+        """Return the person as the value of `HEADER`."""
+        return json.dumps(asdict(self))
 
 
 def person_of(handler: Any) -> Person:

@@ -49,7 +49,7 @@ class Cluster:
         return None
 
     def cluster(self):
-        return {"workers": ROWS, "problem": "", "refused": [REFUSED]}
+        return {"workers": ROWS, "problem": "", "refused": [REFUSED], "outdated": []}
 
 
 def test_the_list_of_workers_says_who_is_missing_and_why(monkeypatch, capsys):

@@ -10,7 +10,6 @@ import pytest
 from environments import call, install
 from jupyter_client.blocking import BlockingKernelClient
 from lab_driver import make_lab
-from releases import PREVIOUS, unpack
 
 pytestmark = [
     pytest.mark.install,
@@ -106,18 +105,6 @@ def test_results_are_the_same_or_the_status_is_not_green(other, tmp_path):
 
         value, text = run("vgd.schedule('own.ipynb', None).run(timeout_s=180)['results']")
         assert value == "{'out': 'VII'}", text
-
-
-def test_a_server_of_the_previous_release_gets_only_what_it_understands(other, tmp_path):
-    lab = make_lab(tmp_path, collaborative=False)
-    lab.environment["PYTHONPATH"] = unpack(PREVIOUS, tmp_path / "release")
-    with kernel_of(lab, other) as run:
-        value, text = run("everywhere(flow_of('plain', square))")
-        assert value == "(49, 49, 49)", text
-        assert "an earlier VisualGridDev" in text
-        for way in ("deployed", "scheduled"):
-            _, text = run(f"{way}(flow_of('new', 'load', path='a.pdf', ocr='off'))")
-            assert 'would ignore the field "ocr"' in text
 
 
 def test_without_the_server_extension_flows_run_and_a_deploy_says_what_is_missing(other, tmp_path):

@@ -7,6 +7,7 @@ import re
 import shutil
 import subprocess
 import sys
+from contextlib import ExitStack
 from pathlib import Path
 
 import httpx
@@ -15,7 +16,7 @@ import pytest
 from device_flows import TAB, node
 from dialing import served_at
 from environments import ROOT, UV, call, install, make_environment
-from own_wheels import own_wheel
+from own_wheels import as_version, own_wheel
 from patience import server_variables
 from ports import free_port
 from processes import VGD, Processes
@@ -109,8 +110,8 @@ def start(small, tmp_path):
 
 
 @pytest.fixture
-def server(start, tmp_path):
-    """Return the client of a full server, which the small install has joined."""
+def serve(small, start, tmp_path):
+    """Return a function that restarts a full server as a version; the small install has joined."""
     (folder := tmp_path / "server").mkdir()
     variables = {
         "VGD_STATE_DIR": str(folder / "state"), "VGD_WORKERS": "1",
@@ -120,12 +121,28 @@ def server(start, tmp_path):
     variables["VGD_HTTP_PORT"] = shared = str(free_port())  # as with the default on one machine
     tiny_wheel(tmp_path / "index", "meter-driver", "7")
     call(*VGD, "ca", "init", cwd=folder, **variables)
-    with always_up(folder, os.environ | variables) as served, Client(served.api, TOKEN) as client:
-        wait_until(client.workers, "the server's own worker")
+    with ExitStack() as stack:
+
+        def restart(version):
+            stack.close()
+            path = {"PYTHONPATH": as_version(tmp_path / "servers", version)}
+            served = stack.enter_context(always_up(folder, os.environ | variables | path))
+            client = stack.enter_context(Client(served.api, TOKEN))
+            wait_until(client.workers, "the server's own worker")
+            return client
+
+        own = "import vgd_kernel; print(vgd_kernel.__version__)"
+        restart.first = restart(call(small / "bin/python", "-c", own, cwd=tmp_path).strip())
         join = call(*VGD, "ca", "token", "device", cwd=folder, **variables)
         start(f"VGD_HTTP_PORT={shared}", *join.split(), "--label", "name=device")
-        wait_until(lambda: len(client.workers()) == 2, "the device")
-        yield client
+        wait_until(lambda: len(restart.first.workers()) == 2, "the device")
+        yield restart
+
+
+@pytest.fixture
+def server(serve):
+    """Return the client of a full server with the small install's version."""
+    return serve.first
 
 
 def call_deployment(server, name):
@@ -169,7 +186,7 @@ def test_it_serves_a_folder_and_names_what_is_missing(small, start, tmp_path):
 
 @pytest.mark.long
 @pytest.mark.parametrize("small", ["by_command"], indirect=True)
-def test_it_gets_a_flows_packages_and_upgrades_and_stays_small(small, server, tmp_path):
+def test_it_gets_a_flows_packages_and_upgrades_and_stays_small(small, server, serve, tmp_path):
     server.deploy("table", [TAB, node("n", "dataframe")])
     wait_until(lambda: server.status("table")["state"] == "running")
     assert server.status("table")["worker"] != "device"
@@ -181,6 +198,8 @@ def test_it_gets_a_flows_packages_and_upgrades_and_stays_small(small, server, tm
 
     requires = ["meter-driver", "new-widgets>=1", "new-widgets; extra == 'full'"]
     for version in ("9.1", "9.2"):
+        server = serve(version)
+        wait_until(lambda server=server: server.cluster()["outdated"], "the device")
         server.upgrade_devices(own_wheel(tmp_path, version, None, requires), "device", soak_s=2)
         upgrade = server.wait_for_upgrade()
         assert upgrade["state"] == "completed", upgrade

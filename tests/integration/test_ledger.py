@@ -24,7 +24,6 @@ from nodered_cases.fixtures import Broker
 from patience import PATIENCE_S
 from ports import free_port
 from processes import Processes
-from releases import PREVIOUS, unpack
 from rotation import todays
 from scripted_nodes import core, function, guest, write_scripted
 from servers import settings_of, start_platform
@@ -391,29 +390,6 @@ async def test_each_copy_is_written_once_wherever_its_branch_runs(tmp_path):
     async with plant.running():
         await plant.play(1, ("kill_central", "deploy", "kill"))
         await plant.check()
-
-
-@pytest.mark.long
-@pytest.mark.timeout(900)
-async def test_copies_from_a_worker_of_the_previous_release_are_written(tmp_path, monkeypatch):
-    old_code = unpack(PREVIOUS, tmp_path / "release")
-
-    class OldEdgePlant(ForkPlant):
-        def start(self, site):
-            with monkeypatch.context() as patch:
-                if site == "edge":
-                    patch.setenv("PYTHONPATH", old_code)
-                super().start(site)
-
-    placements = [("edge", site, site, "central") for site in SITES]
-    plant = OldEdgePlant(tmp_path, placements)
-    async with plant.running():
-        await plant.publish(PER_FAULT)
-        await plant.check()
-        plant.placements = [("edge",) * 4]  # there, the copies would merge without IDs
-        await plant.put()
-        reason = "edge lacks support for Exactly once"
-        await until(lambda: reason in str(plant.platform.deployments.describe("plant")), reason)
 
 
 @pytest.mark.long

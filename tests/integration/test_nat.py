@@ -9,11 +9,10 @@ import pytest
 from device_flows import TAB, metering, node, ticks, webhook
 from dialing import served_at
 from nat import JOIN_PORT, PROXY_PORT, SERVER, fleet, publish
-from own_wheels import WORKER, own_wheel
+from own_wheels import WORKER, as_version, own_wheel
 from patience import PATIENCE_S
 from processes import whole_lines
 from proxies import tinyproxy_command
-from releases import PREVIOUS, unpack
 from waiting import wait_until
 from wheels import wheel
 
@@ -41,6 +40,16 @@ def test_five_devices_pass_an_outage_and_two_upgrades_with_a_complete_ledger(tmp
 
     def versions():
         return [row["version"] for row in site.client.devices() if row["online"]]
+
+    def serve(version):
+        site.server.process.terminate()
+        site.server.process.wait()
+        site.server.environment["PYTHONPATH"] = as_version(tmp_path / "servers", version)
+        site.serve()
+
+    def upgrade_server(version):
+        serve(version)
+        wait_until(lambda: len(site.client.cluster()["outdated"]) == 5, "outdated devices")
 
     index = tmp_path / "index"  # only the server knows it
     wheel(index, "meter-driver", "1", {"meter_driver.py": "def after(n):\n    return n + 1"})
@@ -72,11 +81,10 @@ def test_five_devices_pass_an_outage_and_two_upgrades_with_a_complete_ledger(tmp
         await_new_readings()
 
         # 4. an upgrade, during which the server restarts
+        upgrade_server("9.1")
         site.client.upgrade_devices("9.1", labels=group["labels"], soak_s=5)
         wait_until(lambda: "verifying" in site.client.upgrade_status()["counts"], "the first wave")
-        site.server.process.terminate()
-        site.server.process.wait()
-        site.serve()
+        serve("9.1")
         upgrade = site.client.wait_for_upgrade(on_progress=print)
         assert (upgrade["state"], upgrade["counts"]) == ("completed", {"upgraded": 5})
         assert upgrade["wave"] == 3
@@ -85,11 +93,13 @@ def test_five_devices_pass_an_outage_and_two_upgrades_with_a_complete_ledger(tmp
         assert not any("Traceback" in device.log() for device in devices)
 
         # 5. a broken version gets no further than one device, which rolls it back
+        upgrade_server("9.2")
         site.client.upgrade_devices(broken, labels=group["labels"])
         upgrade = site.client.wait_for_upgrade(on_progress=print)
         assert upgrade["state"] == "failed"
         assert upgrade["counts"] == {"rolled-back": 1, "canceled": 4}
         assert "No module named 'forgotten_dependency'" in upgrade["reason"]
+        serve("9.1")
         await_new_readings()
         assert versions() == ["9.1"] * 5
 
@@ -116,40 +126,33 @@ def post(site, deployment, text):
 
 
 def test_each_worker_takes_the_path_that_its_firewall_leaves(tmp_path):
-    (tmp_path / "release").mkdir()
-    previous = {"PYTHONPATH": unpack(PREVIOUS, tmp_path / "release")}
     with fleet(tmp_path, VGD_SCHEDULER_PORT="8786", VGD_WORKER_PORT="9100") as site:
         site.server.firewall(JOIN_PORT, 8786, 8791, *range(9100, 9108))
-        closed, fixed, old = (site.add(name, has_nat=False) for name in ("closed", "fixed", "old"))
+        closed, fixed, late = (
+            site.add(name, has_nat=False) for name in ("closed", "fixed", "late")
+        )
         hidden = site.add("hidden")
         closed.firewall()
         fixed.firewall(*range(9000, 9004))
-        old.firewall()
-        old.environment |= previous | {"VGD_BOOTSTRAP": SERVER}
+        late.firewall()
         for device in site.devices:
             device.work("--join", site.token(device.name), *["--port=9000"] * (device is fixed))
-        site.await_online(closed, fixed, hidden)
+        site.await_online(closed, fixed, late, hidden)
         workers = site.workers()
         direct = {n: it["address"][-4:] for n, it in workers.items() if it["runs_dask_tasks"]}
         assert direct == {"fixed": "9000", "local-1": "9100", "local-2": "9104"}
         assert "Joined the scheduler" not in closed.log() + hidden.log()
-
-        (refused,) = wait_until(lambda: site.client.cluster()["refused"])
-        assert "Worker old has joined, but the server cannot connect to it" in refused["reason"]
-        old.chain("incoming", "input")
-        site.await_online(old)
-        assert site.client.cluster()["refused"] == []
 
         site.client.deploy("closed", webhook("closed", "fixed"))
         assert post(site, "closed", "abc") == "ABC"
         there_and_back = [
             TAB,
             ticks("tick", "pass", 1, on="hidden"),
-            node("pass", "change", "end", on="old", rules=[]),
+            node("pass", "change", "end", on="late", rules=[]),
             node("end", "python", on="hidden", code="open('back', 'w').close()"),
         ]
         site.client.deploy("mixed", there_and_back)
-        wait_until((hidden.folder / "back").exists, "a message by way of the older worker")
+        wait_until((hidden.folder / "back").exists, "a message by way of another worker")
         wait_until(lambda: ":9002" in closed.run("ss", "-tn", "state", "established"), "a wire")
 
         fixed.chain("incoming", "input", "tcp dport 9000-9003 iif wan drop")

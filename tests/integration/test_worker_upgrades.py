@@ -17,6 +17,8 @@ from waiting import until
 from vgd_kernel.features.environments.uv import run_uv
 from vgd_kernel.features.upgrades.service import UpgradeRequest, Upgrades
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.services.cluster import handshake
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = [
     pytest.mark.integration,
@@ -38,7 +40,8 @@ with open('counts', 'a') as file:
 class Site:
     """A server, and the device ``a`` with a flow that counts."""
 
-    def __init__(self, folder, processes, secured):
+    def __init__(self, folder, processes, secured, monkeypatch):
+        self._monkeypatch = monkeypatch
         self.folder, self._processes, self._secured = folder, processes, secured
         self._cluster = {"join_port": free_port(), "scheduler_port": free_port(), "workers": 0}
         self._cluster["join_address"] = f"127.0.0.1:{self._cluster['join_port']}"
@@ -63,12 +66,12 @@ class Site:
             node("confined", "python", "n", sandbox="box", code="return {'payload': 'confined'}"),
             node("n", "python", code=COUNT),
         ]
-        await self.server.service.put("count", flow)
+        await self.server.service.put("count", flow, placement=Placement(labels={"name": "a"}))
         await self.await_flow(OLD)
 
     @property
     def link(self):
-        return next(iter(self.server.service.controller.links.values()), None)
+        return next(iter(self.server.service.controller.all_links()), None)
 
     async def power_off(self):
         link = self.link
@@ -83,6 +86,7 @@ class Site:
         self.power_on()
 
     async def upgrade(self, to, appended=None, devices=("a",), **options):
+        self._monkeypatch.setattr(handshake, "RELEASE", to)  # the server is upgraded first
         path = own_wheel(self.folder / "wheels", to, appended)
         upload = {"name": path.name, "content": b64encode(path.read_bytes())}
         request = UpgradeRequest(wheel=upload, devices=devices, **options)
@@ -107,8 +111,8 @@ class Site:
 
 
 @pytest.fixture
-def site(tmp_path, processes, secured):
-    yield (made := Site(tmp_path, processes, secured))
+def site(tmp_path, processes, secured, monkeypatch):
+    yield (made := Site(tmp_path, processes, secured, monkeypatch))
     sys.stdout.write(made.log()[-5000:])
 
 

@@ -14,21 +14,16 @@ from vgd_kernel.cli.main import main
 from vgd_kernel.engine.planning.compile import compile_flow
 from vgd_kernel.features.deployments.notebook.portable import portable
 from vgd_kernel.features.deployments.worker_requirements import (
-    OVERRIDES,
-    installed_modules,
-    named_for,
     needed_modules,
+    with_qualified_types,
 )
-from vgd_kernel.features.jobs.running.cluster_runs import refuse_unsupported
 from vgd_kernel.features.jobs.running.node_types import missing_package, text_for_worker
 from vgd_kernel.features.jobs.running.orders import Order
-from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.tables.nodes.forecast import Forecast
 from vgd_kernel.model import FlowDocument, Node, NodeSpec, installed
 from vgd_kernel.model.catalog.palette import palette
 from vgd_kernel.model.errors import PlatformError, UnknownNodeError
 from vgd_kernel.model.registry import NodePackages, builtin_packages, has_type
-from vgd_kernel.services.cluster.card import CAPABILITIES, WorkerCard
 from vgd_kernel.services.confinement.entries import asked_by, confined
 from vgd_kernel.services.starters import starters
 from vgd_kernel.toolkit.security.confinement import Policy
@@ -171,13 +166,9 @@ def test_a_process_without_the_package_reports_it_missing(install):
 def test_workers_get_names_that_they_cannot_mistake(install):
     install("forecast")
     flow = confined([*FLOW, {"id": "b", "type": "vgd:forecast"}], Policy(confined=True), "all")
-    old = WorkerCard("w", "host", 1, 2, "token")
-    new = WorkerCard("w", "host", 1, 2, "token", capabilities=CAPABILITIES)
-    assert types_of(named_for(old, flow)) == ["plant:forecast", "debug", "forecast", "sandbox"]
-    assert types_of(named_for(new, flow))[2:] == ["vgd:forecast", "vgd:sandbox"]
-    assert {"plant", OVERRIDES} <= needed_modules(flow)
-    assert OVERRIDES in installed_modules()
-    assert OVERRIDES not in needed_modules(flow[1:])
+    expected = ["plant:forecast", "debug", "vgd:forecast", "vgd:sandbox"]
+    assert types_of(with_qualified_types(flow)) == expected
+    assert "plant" in needed_modules(flow)
 
 
 def test_a_job_fails_on_a_worker_that_would_run_the_builtin_type(install, tmp_path, monkeypatch):
@@ -186,8 +177,6 @@ def test_a_job_fails_on_a_worker_that_would_run_the_builtin_type(install, tmp_pa
     target.write_text(json.dumps(FLOW))
     order = Order("run", str(target), text_for_worker(target), str(tmp_path), {})
     assert missing_package(target, order.text) == ""
-    with pytest.raises(TargetError, match="older release, which runs built-in node types"):
-        refuse_unsupported(order)
     monkeypatch.setattr(installed(), "_packages", NodePackages(()))
     assert "The package plant, which provides" in missing_package(target, order.text)
 

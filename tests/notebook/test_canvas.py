@@ -213,18 +213,6 @@ def test_a_breakpoint_of_python_code_is_shown_and_can_be_removed(flow, browser):
     assert run.debugger.breakpoints == ()
 
 
-def test_messages_in_and_out_of_a_node_are_seen_while_somebody_looks(flow, browser):
-    run = flow.run()
-    assert browser.ask("peek.read", node="start")["in"] == []
-    run.send("start", 1)
-    run.wait()
-    seen = browser.ask("peek.read", node="start")
-    assert seen["seen"] == {"in": 1, "out": 1}
-    assert seen["out"][0]["msg"]["payload"] == 1
-    browser.ask("peek.close", node="start")
-    assert not run.engine.hooks
-
-
 def test_a_flow_that_ran_before_it_was_shown_has_its_data_and_code_for_a_cell(flow):
     with flow.run() as run:
         run.send("start", [{"a": 1}])
@@ -284,8 +272,8 @@ def test_a_part_of_the_flow_runs_by_itself(flow, browser):
     browser.command("run-part", node="work", part="this", msg={"payload": 1})
     assert flow.live.part == ("this", "work")
     flow.live.wait()
-    seen = browser.ask("peek.read", node="work")
-    assert [each["msg"]["payload"] for each in seen["out"]] == [2]
+    (port,) = flow.live.inspection.retention.node_data(work.id).outputs
+    assert [each.msg["payload"] for each in port.messages] == [2]
     assert "out" not in flow.live.counters()
     browser.command("run-part", node="work", part="from", msg={"payload": 5})
     flow.live.wait()
@@ -299,7 +287,8 @@ def test_one_node_of_a_running_flow_can_be_tried_without_its_messages_going_on(f
     run.wait()
     assert flow.live is run
     assert run.values("out") == []
-    assert browser.ask("peek.read", node="work")["seen"] == {"in": 1, "out": 1}
+    data = browser.ask("data.node", node="work")
+    assert [len(data[side][0]["messages"]) for side in ("inputs", "outputs")] == [1, 1]
 
 
 def test_what_leads_to_a_node_runs_from_its_buttons_on(flow, browser):

@@ -10,6 +10,16 @@ ROOT = Path(__file__).parents[2]
 WORKER = "vgd_kernel/features/deployments/worker/worker.py"
 
 
+def as_version(folder, version):
+    """Return a PYTHONPATH under which this checkout reports another version."""
+    installed, metadata = distribution("visualgriddev"), f"visualgriddev-{version}.dist-info"
+    (path := folder / version / metadata).mkdir(parents=True, exist_ok=True)
+    text = installed.read_text("METADATA").replace(installed.version, version, 1)
+    (path / "METADATA").write_text(text, "utf-8")
+    (path / "entry_points.txt").write_text(installed.read_text("entry_points.txt"))
+    return str(path.parent)
+
+
 def own_wheel(folder, version, appended=None, requires=()):
     """Write what a worker needs; ``appended`` is code for the end of some files, by path."""
     installed = distribution("visualgriddev")

@@ -11,7 +11,7 @@ ROOT = Path(__file__).parents[2]
 
 RELEASES = {"0.1.0": "6cc8c83", "0.2.0": "508be9f9"}
 PREVIOUS = "0.2.0"
-"""The release whose workers a server has to accept."""
+"""The release that benchmarks compare with."""
 
 SNAPSHOTS = {"0.3.0.dev0": "9f3c9dd7"}
 """Commits between releases whose stored files have to stay readable."""

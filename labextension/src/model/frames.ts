@@ -319,7 +319,7 @@ function parseMetrics(data: unknown): Record<string, NodeMetrics> {
       p50Us: count(item['p50_us']),
       p99Us: count(item['p99_us']),
       timed: count(item['timed']),
-      share: count(item['time_share'] ?? item['cpu_share']), // older workers send only the latter
+      share: count(item['time_share']),
       sendRates: list(item['ports']).map(port => (isObject(port) ? count(port['rate']) : 0))
     };
   }

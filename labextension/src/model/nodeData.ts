@@ -51,7 +51,7 @@ export interface TableColumn {
   readonly name: string;
   /** How it is stored, such as `int64`. */
   readonly type: string;
-  /** Its type as forms and messages name it. Workers of earlier releases omit it. */
+  /** Its type as forms and messages name it. */
   readonly type_name?: string;
   /** It is text that steps can sum, such as prices with a bad cell among them. */
   readonly has_amounts?: boolean;

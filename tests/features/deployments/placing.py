@@ -4,11 +4,12 @@ from vgd_kernel.features.deployments.control.placement_events import SetDesiredS
 from vgd_kernel.features.deployments.control.placement_state import PlacementMachine
 from vgd_kernel.features.deployments.replicas import Part, deployment_of
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.cluster.handshake import RELEASE
 from vgd_kernel.toolkit.distribution.placement import Placement
 
 
 def card(name, port=1, *, gpu=0, **labels):
-    return WorkerCard(name, "h", port, port + 1, "token", labels, {"GPU": gpu})
+    return WorkerCard(name, "h", port, port + 1, "token", labels, {"GPU": gpu}, RELEASE)
 
 
 def part(name="main", **placement):

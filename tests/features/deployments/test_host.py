@@ -23,7 +23,8 @@ from vgd_kernel.features.deployments.worker.hosted_wires import UNWIRED
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Registry
 from vgd_kernel.model.errors import FlowError, UnknownNodeError, WorkerLostError
-from vgd_kernel.services.cluster.card import PROTOCOL, WorkerCard
+from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.cluster.handshake import PROTOCOL
 from vgd_kernel.services.security.curve import CurveKeys
 
 pytestmark = pytest.mark.asyncio

@@ -108,7 +108,7 @@ def test_a_reserved_device_takes_only_what_names_its_labels():
     assert bench.places()["f"] == "h:5"
 
 
-def test_tasks_without_labels_avoid_reserved_workers():
-    cards = {"a": replace(EDGE, reserved=True), "b": OWN}
+def test_tasks_without_labels_avoid_reserved_and_outdated_workers():
+    cards = {"a": replace(EDGE, reserved=True), "b": OWN, "c": replace(OWN, version="0.1")}
     workers = {address: {CARD_KEY: each.to_json()} for address, each in cards.items()}
     assert unreserved({"workers": {**workers, "plain Dask": {}}}) == ["b", "plain Dask"]

@@ -17,7 +17,8 @@ from vgd_kernel.features.deployments.worker.worker import serve
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model.errors import PlatformError, WorkerLostError
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.services.cluster.card import PROTOCOL, WorkerCard
+from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.cluster.handshake import PROTOCOL
 from vgd_kernel.services.security.authority import Authority
 
 NOWHERE = f"tls://127.0.0.1:{closed_port()}"

@@ -63,10 +63,9 @@ CARD = WorkerCard("w", "h", 1, 2, "t", {"site": "x"}, {"cpu": 2.0}, "0.1.0", 7, 
 
 
 @pytest.mark.asyncio
-@pytest.mark.parametrize(("protocol", "who"), [(1, "worker"), (99, "server")])
-async def test_a_worker_of_another_age_is_refused_and_named(protocol, who):
-    with pytest.raises(WorkerRefusedError, match=rf"Worker w runs .*Upgrade the {who}\."):
-        await Link.connect(replace(CARD, protocol=protocol))
+async def test_a_worker_without_the_frozen_handshake_is_refused_and_named():
+    with pytest.raises(WorkerRefusedError, match=r"Worker w runs .* on its machine\."):
+        await Link.connect(replace(CARD, protocol=1))
 
 
 def test_a_card_survives_its_journeys():

@@ -3,7 +3,6 @@
 import asyncio
 import contextlib
 import shutil
-from dataclasses import replace
 
 import pytest
 import pytest_asyncio
@@ -203,13 +202,6 @@ async def test_a_deploy_is_refused_with_the_reason(site):
         with pytest.raises(PackageError, match=reason):
             await site.put("a", entries, {"vgd.toml": ""}, **options)
     assert site.service.all() == []
-
-
-async def test_a_worker_without_the_capability_is_refused(site):
-    endpoint = site.workers["one"][1]
-    endpoint.card = replace(endpoint.card, capabilities=("faults",))
-    await site.put("a", flow(VERSION, "gauge"))
-    assert "Upgrade the worker" in (await site.settled("a"))["reason"]
 
 
 async def test_an_undeclared_package_degrades_a_deployment_unless_it_is_optional(site):

@@ -15,7 +15,10 @@ from vgd_kernel.toolkit.distribution.wires import PoisonError
 
 def held(failures, received):
     failures.report({"n": NodeCounters(received, (), 0)})
-    return [message for batch in iter(failures.take, []) for message in batch]
+    messages, batch = [], []
+    while batch := failures.letters([letter["key"] for letter in batch]):
+        messages += batch
+    return messages
 
 
 def test_every_uncaught_failure_is_held_until_the_server_has_stored_it():

@@ -1,13 +1,10 @@
 """What decides whether an earlier run of a notebook is reused."""
 
 import json
-from types import SimpleNamespace
 
 import pytest
 
 from vgd_kernel.features.jobs.running.cache import key_of
-from vgd_kernel.features.jobs.running.cluster_runs import refuse_unsupported
-from vgd_kernel.features.jobs.running.parameters import TargetError
 
 DATED = 'flow.add("write table", path="out-{date}.csv")'
 
@@ -26,15 +23,6 @@ def test_a_notebook_that_dates_its_files_runs_for_each_due_time(tmp_path, source
     (tmp_path / "f.flow.json").write_text('[{"id": "r", "type": "report", "path": "{date}"}]')
     notebook = write_notebook(tmp_path / "n.ipynb", source)
     assert len({key_of(notebook, {}, (), day) for day in ("2026-03-28", "2026-03-29")}) == keys
-
-
-def test_an_old_worker_is_refused_a_dated_file_of_another_day(tmp_path):
-    target = write_notebook(tmp_path / "n.ipynb", DATED)
-    order = SimpleNamespace(
-        runs_text=False, target=target, environment={"VGD_DUE_TIME": "2020-03-28T06:00+01:00"}
-    )
-    with pytest.raises(TargetError, match="today's date in file names"):
-        refuse_unsupported(order)
 
 
 @pytest.mark.parametrize(

@@ -35,7 +35,7 @@ def test_a_delta_has_what_was_added_changed_or_removed():
     delta = encoder.encode(second, known["number"])
     assert (delta["copies"], delta["faults"]) == ({"b": 2, "d": 0}, {"a": ["down"], "d": []})
     assert decode(delta, known) == second | {"number": 2}
-    for number in (1, 0, None):  # a lost answer, a new link, an older server
+    for number in (1, 0):  # a lost answer, a new link
         assert encoder.encode(second, number).items() >= second.items()
 
 
@@ -56,14 +56,9 @@ async def test_an_idle_flow_is_left_out_and_a_lost_answer_loses_no_count(platfor
 
 
 @pytest.mark.asyncio
-async def test_overlapping_requests_and_older_servers_get_every_flow(link):
+async def test_overlapping_requests_get_every_flow(link):
     for report in await asyncio.gather(*(link.request("measure") for _ in range(3))):
         assert report["copies"].keys() == {"idle", "busy"}
-    for _ in range(2):
-        reading = await link._request("measure", {})
-        assert reading["copies"]["idle"]["counted_s"] > 0
-        beat = await link._request("beat", {"since": None, "free": []})
-        assert beat["copies"].keys() == beat["faults"].keys() == {"idle", "busy"}
 
 
 @pytest.mark.asyncio

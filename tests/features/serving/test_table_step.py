@@ -6,8 +6,6 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
-from aiohttp import web
-from aiohttp.test_utils import TestServer as Server
 from serving.graphs import classifier
 from sklearn.compose import make_column_transformer
 from sklearn.feature_extraction.text import TfidfVectorizer
@@ -171,20 +169,3 @@ async def test_the_classes_of_an_onnx_classifier_name_its_columns(predict, model
     msg = await predict(row, input_column="vector", column="p", probabilities=True)
     by_class = dict(zip((f"p_{label}" for label in labels), row["vector"], strict=True))
     assert msg["payload"] == {**row, "p": labels[1], **by_class}
-
-
-async def test_a_service_of_an_earlier_release_still_scores_a_table(predict):
-    async def answer(request):
-        body = await request.json()
-        if "per_row" in body:
-            error = "Could not parse the request: Object contains unknown field `per_row`."
-            return web.json_response({"error": error}, status=400)
-        about = {"model": "m", "model_type": "python", "version": 3, "outputs": {}}
-        return web.json_response(about | {"prediction": [row["a"] for row in body["data"]]})
-
-    app = web.Application()
-    app.router.add_post("/predict", answer)
-    async with Server(app) as server:
-        msg = await predict(NUMBERS, column="p", run_in="service", url=str(server.make_url("/")))
-    assert msg["payload"].equals(NUMBERS.assign(p=NUMBERS.a))
-    assert msg["prediction"]["version"] == 3

@@ -9,7 +9,8 @@ expired.
 
 Nodes report whether they work, or `engine.reporting.readiness` infers it. Workers send these
 *faults* with each heartbeat, and `condition` turns them into the status that every interface shows.
-A worker's *card* lists its ``CAPABILITIES``, so a server can use workers of the previous release.
+A cluster runs one release. A worker of another one only keeps running its saved flows until it is
+upgraded (`control.outdated_workers`, `services.cluster.handshake`).
 
 - `service`: `Deployments`, the entry point for routes and other features. `store`: its tables.
 - `planner` chooses workers. `control.placement_state` decides on every event (pure: events in,

@@ -19,7 +19,6 @@ from vgd_kernel.features.environments.local import LocalEnvironments
 from vgd_kernel.features.environments.locks import Lock
 from vgd_kernel.features.environments.transfer import send_file, send_wheel
 from vgd_kernel.features.environments.uv import PackageError
-from vgd_kernel.services.cluster.card import ENVIRONMENTS
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.sqlite import Database
 from vgd_kernel.toolkit.python.environment import Entries
@@ -76,10 +75,6 @@ class BundleManager:
         self, link: Link, digest: str, part: Entries, note: Callable[[str], None]
     ) -> None:
         """Have a worker build a partition's Python environment; ``note`` gets the progress."""
-        if not link.card.can(ENVIRONMENTS):
-            raise PackageError(
-                f"Version {link.card.version} does not support it. Upgrade the worker."
-            )
         order = {"digest": digest, "packages": needs_packages(part), "is_local": link.card.embedded}
         while not (answer := await link.request("environment", **order)).get("done"):
             if "missing" not in answer:

@@ -5,16 +5,14 @@ They include promotion to a stage, and access to a deployment's messages and log
 
 from __future__ import annotations
 
-import re
 import time
-import warnings
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.device_values import ValuesByDevice
 from vgd_kernel.features.deployments.rollouts import DEFAULT_ROLLOUT
-from vgd_kernel.model.errors import FlowError, ServerError
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.services.base_client import POLL_S, BaseClient, Json, environment_strings, url_path
 from vgd_kernel.toolkit.telemetry.faults import SOURCES_S, shown
@@ -26,10 +24,6 @@ if TYPE_CHECKING:  # listing deployments needs neither the node API nor the engi
 
 FOLLOW_EVERY_S = 0.5
 """A rollout is judged every second."""
-
-
-_UNKNOWN_PATHS = re.compile(r'field "(source|folder)": Extra inputs')
-"""Matches the error with which a 0.2.0 server rejects ``source`` and ``folder``."""
 
 
 class DeploymentCalls(BaseClient):
@@ -105,20 +99,10 @@ class DeploymentCalls(BaseClient):
         if grants is not None:
             body["grants"] = dict(grants)
         paths = {key: str(path) for key, path in (("source", source), ("folder", folder)) if path}
-        try:
-            types = (entry.get("type") for entry in entries if isinstance(entry, Mapping))
-            wait_s = 300.0 if ENVIRONMENT_TYPE in types else 0.0  # the server locks its packages
-            path = url_path("deployments", name)
-            return _logged(self._call("PUT", path, json=body | paths, wait_s=wait_s))
-        except ServerError as error:
-            if not paths or error.status != 400 or not _UNKNOWN_PATHS.search(str(error)):
-                raise
-        warnings.warn(
-            f"The server at {self.url} is too old to run a flow in its own folder, so relative "
-            "paths start at the server's folder. Upgrade and restart the server.",
-            stacklevel=2,
-        )
-        return self._call("PUT", url_path("deployments", name), json=body)
+        types = (entry.get("type") for entry in entries if isinstance(entry, Mapping))
+        wait_s = 300.0 if ENVIRONMENT_TYPE in types else 0.0  # the server locks its packages
+        path = url_path("deployments", name)
+        return _logged(self._call("PUT", path, json=body | paths, wait_s=wait_s))
 
     def reach(
         self,

@@ -2,8 +2,7 @@
 
 A server's request names the last report that it has received on its link as ``known``. If that is
 the last one sent, the answer has only the replicas that differ from it, and lists the ``removed``
-ones. Otherwise, as after a reconnect or a lost answer, the answer is complete. Older servers send
-no ``known`` and older workers ignore it, so their reports are always complete.
+ones. Otherwise, as after a reconnect or a lost answer, the answer is complete.
 """
 
 from typing import Any

@@ -1,15 +1,10 @@
-"""Resolves the folder in which a deployment runs on a worker.
-
-Also warns if a worker is too old to use that folder.
-"""
+"""Resolves the folder in which a deployment runs on a worker."""
 
 from pathlib import Path
 
 from vgd_kernel.engine.folder import ANY_ACCESS, APPENDING, READING, RunFolder
-from vgd_kernel.features.deployments.origin import ROOT, Origin
+from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.features.deployments.replicas import deployment_of, is_canary
-from vgd_kernel.model.errors import PlatformError, Problem
-from vgd_kernel.services.cluster.card import FOLDERS, WorkerCard
 
 
 def folder_on_worker(origin: Origin, directory: Path, *, is_local: bool) -> RunFolder:
@@ -42,20 +37,3 @@ def folder_for_files(usual: RunFolder, directory: Path, copy: str) -> RunFolder:
         name += "+canary"
     former = {usual.path: APPENDING, **usual.former}
     return RunFolder(directory / "deployments" / name, former, on_workers="", checks_inputs=True)
-
-
-def problems_of_old_worker(origin: Origin, card: WorkerCard) -> list[Problem]:
-    """Return a warning if a worker would ignore the folder of a revision.
-
-    Raises:
-        PlatformError: It is one of the server's own, which would use the root folder's files.
-    """
-    if card.can(FOLDERS) or origin.folder in ("", ROOT):
-        return []
-    seen = f'worker {card.name} (version {card.version}) ignores the folder "{origin.folder}"'
-    if card.embedded:
-        raise PlatformError(f"{seen}. Restart the server to replace its workers.")
-    action = "Upgrade it. Until then, relative paths are resolved from its working directory."
-    return [
-        Problem("warning", "", "", "", seen, "a worker of version 0.3 or later", action, "file")
-    ]

@@ -5,6 +5,7 @@ from typing import Any, Literal
 
 from vgd_kernel.features.deployments.replicas import Copy, Device, ReplicaSet
 from vgd_kernel.services.cluster.card import describe_labels
+from vgd_kernel.services.cluster.handshake import OUTDATED
 from vgd_kernel.toolkit.telemetry.faults import failures, summarize, without_backpressure
 
 State = Literal["failing", "offline", "starting", "running", "stopped"]
@@ -63,8 +64,11 @@ def group_status(item: ReplicaSet) -> tuple[dict[str, Any], str]:
         clauses.append(f"healthy on {counts['running']} of {len(devices)} devices")
     if clauses:
         clauses += [c.progress for c in item.wanted() if c.device and c.progress and c.address][:1]
-    if offline:
-        clauses.append(f"{len(offline)} offline ({listed(offline)})")
+    outdated = [name for name in offline if OUTDATED in states[name][1]]
+    if away := [name for name in offline if OUTDATED not in states[name][1]]:
+        clauses.append(f"{len(away)} offline ({listed(away)})")
+    if outdated:
+        clauses.append(f"{len(outdated)} outdated ({listed(outdated)}), see `vgd device upgrade`")
     if failing:
         first = failing[0]
         clauses.append(f"{len(failing)} failing ({listed(failing)}). {first}: {states[first][1]}")

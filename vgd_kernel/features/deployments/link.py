@@ -7,7 +7,6 @@ import math
 import ssl
 import time
 from collections.abc import Callable
-from importlib.metadata import version
 from typing import TYPE_CHECKING, Any, Self
 
 from vgd_kernel.features.deployments.channel import Channel
@@ -17,7 +16,8 @@ from vgd_kernel.features.deployments.heartbeat import is_running, watch_heartbea
 from vgd_kernel.features.deployments.uplink.heartbeat_intervals import METERED, PACES
 from vgd_kernel.model import errors
 from vgd_kernel.model.errors import FlowError, VgdError, WorkerLostError
-from vgd_kernel.services.cluster.card import PROTOCOL, WorkerCard
+from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.cluster.handshake import PROTOCOL, RELEASE, REQUESTS, why_outdated
 from vgd_kernel.services.network.tunnel import Streams, enter_tunnel, open_tunnel
 from vgd_kernel.services.security.handshake_errors import JOIN, tls_reason
 from vgd_kernel.system.rpc import PendingRequests
@@ -77,6 +77,7 @@ class Link:
         doom: The reason for an imminent disconnect, if that is known in advance.
         activity: The file descriptor of its activity record, if it has one.
         at_last_exit: The replicas that were executing when its previous process exited.
+        is_outdated: Whether the worker runs another release, and gets only `handshake.REQUESTS`.
         is_lost: Whether the link is closed.
         is_busy: Whether its process runs but its event loop does not respond.
         is_stuck: Whether the link was dropped because the worker was busy for too long.
@@ -108,7 +109,7 @@ class Link:
         self._context = context
         self._channel = channel
         self._pending = PendingRequests()
-        self.is_lost = False
+        self.is_lost = self.is_outdated = False
         self.device: DialedDevice | None = None
         self._attentive_until_s = time.monotonic() + ATTENTIVE_S
         self._ordered = asyncio.Event()
@@ -283,7 +284,7 @@ class Link:
             WorkerLostError: It went away, or did not answer in time.
             VgdError: What the worker raised.
         """
-        if op not in _DELTA_ENCODED:
+        if op not in _DELTA_ENCODED or self.is_outdated:
             return await self._request(op, fields)
         known = self._known.get(op, {})
         answer = await self._request(op, fields | {"known": known.get("number", 0)})
@@ -293,6 +294,8 @@ class Link:
     async def _request(self, op: str, fields: dict[str, Any]) -> Any:
         if self.is_lost:
             raise self._lost_error()
+        if self.is_outdated and not (op in REQUESTS and fields.keys() <= {*REQUESTS[op]}):
+            raise FlowError(why_outdated(self.card.name, self.card.version))
         id = self._pending.next_number()
         if op in _IMMEDIATE:
             self._immediate.add(id)
@@ -392,12 +395,9 @@ class Link:
 
 def _check_protocol(card: WorkerCard) -> None:
     if card.protocol != PROTOCOL:
-        age, outdated = ("old", "worker") if card.protocol < PROTOCOL else ("new", "server")
         raise WorkerRefusedError(
-            f"Worker {card.name} runs VisualGridDev {card.version or 'of an unknown version'} "
-            f"(protocol {card.protocol}), which is too {age} for this server "
-            f"({version('visualgriddev')}, protocol {PROTOCOL}). A server accepts workers of its "
-            f"own release and the previous one. Upgrade the {outdated}."
+            f"Worker {card.name} runs VisualGridDev {card.version or 'of an unknown version'}, "
+            f"which cannot connect to this server. Install {RELEASE} on its machine."
         )
 
 

@@ -754,12 +754,28 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [scheduler, dashboard, problem, refused, workers]
+                required: [scheduler, dashboard, problem, refused, outdated, workers]
                 additionalProperties: false
                 properties:
                   scheduler: {type: string, description: Address of the Dask scheduler; empty before it is known.}
                   dashboard: {type: string, description: "The URL of the Dask dashboard (`dashboard/status` under this API for the built-in cluster), or empty if there is none."}
                   problem: {type: string, description: "The reason that workers cannot be discovered, if any."}
+                  outdated:
+                    type: array
+                    description: Workers of another release. They keep running their saved flows, and get no other work until they are upgraded.
+                    items:
+                      type: object
+                      required: [name, address, labels, version, pid, connection, deployments, reason]
+                      additionalProperties: false
+                      properties:
+                        name: {type: string}
+                        address: {type: string}
+                        labels: {type: object, additionalProperties: {type: string}}
+                        version: {type: string}
+                        pid: {type: integer}
+                        connection: {type: string}
+                        deployments: {type: array, items: {type: string}, description: The saved replicas that it keeps running.}
+                        reason: {type: string, description: How to upgrade it.}
                   refused:
                     type: array
                     description: Workers that are connected but not used.

@@ -130,13 +130,7 @@ def cut(entries: Iterable[Entry], outermost: Placement) -> Cut:
 
 def _with_forks(partitions: Sequence[Partition], forks: Forks) -> list[Partition]:
     """Add the forks of the whole flow, since no partition sees a fork and all that follows it."""
-    ids = {part.name: expand(part.entries).nodes.keys() for part in partitions}
-    completed = []
-    for part in partitions:
-        others = {id for name in ids.keys() - {part.name} for id in ids[name]}
-        entry = {**forks.entry(), "is_required": forks.cross_border(ids[part.name], others)}
-        completed.append(Partition(part.name, part.placement, [*part.entries, entry]))
-    return completed
+    return [Partition(it.name, it.placement, [*it.entries, forks.entry()]) for it in partitions]
 
 
 def _check_waiting(document: FlowDocument, crossings: Sequence[Crossing]) -> None:

@@ -51,7 +51,6 @@ def attach(inspection: Inspection) -> None:
             "bytes": sum(account.bytes for account in accounts),
             "failures": {id: offers[id]["failure"].answer() for id in _of_type(running, "fitness")},
             "shifts": shifts,
-            "has_arrivals": True,
             "is_idle": await running.idle(0),
         }
 

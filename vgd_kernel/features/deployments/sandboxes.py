@@ -48,10 +48,7 @@ class DeploymentSandboxes:
     def for_worker(
         self, revision: Revision, entries: list[Entry]
     ) -> tuple[list[Entry], dict[str, Any]]:
-        """Return the entries to send to a worker, and the ``sandbox`` field of their `Order`.
-
-        The policy is also a node of the flow, which is all that a worker of release 0.2.0 reads.
-        """
+        """Return the entries to send to a worker, and the ``sandbox`` field of their `Order`."""
         policy = self.access.policy(self.subject(revision))
         order = {"policy": asdict(policy)} if policy.confined else {}
         homes = {"homes": list(self.access.homes)} if self.access.homes else {}

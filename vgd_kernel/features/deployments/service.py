@@ -33,6 +33,7 @@ from vgd_kernel.features.deployments.control.serializers import (
     describe_deployment,
     describe_devices,
     describe_outboxes,
+    describe_outdated,
     describe_worker,
     state_frame,
     with_stopped_waves,
@@ -820,6 +821,7 @@ class Deployments:
                 {"name": name, "reason": each.why}
                 for name, each in sorted(machine.rejected.items())
             ],
+            "outdated": describe_outdated(machine),
             "workers": [self._describe(card) for card in cards],
         }
 
@@ -856,14 +858,6 @@ class Deployments:
         """
         if self._catalog.get(name).homes:  # which part has it?
             node = await self.node_id(name, node)
-        if msg and (outdated := self._router.workers_without("send-to-button", name, node)):
-            revision = await self.revision(name, self._catalog.get(name).row.revision)
-            if FlowDocument(revision.flow).find(node)["type"] == "read table":
-                raise DeploymentStateError(
-                    f'Worker "{outdated[0]}" runs release 0.2.0, which drops messages sent to a '
-                    "read table node. Upgrade the worker, or send the message to an inject node "
-                    "that is wired to it."
-                )
         return await self._router.send(name, node, msg, device)
 
     async def ask(self, name: str, question: str, args: Mapping[str, Any]) -> Any:
@@ -916,7 +910,7 @@ async def _empty_outboxes(links: Mapping[str, Link], limit_s: float) -> dict[str
     async def wait_for(id: str) -> dict[str, Waiting]:
         try:
             boxes = await links[id].request("outboxes", of=[id], limit_s=limit_s)
-        except VgdError:  # its worker was lost, or is of an older release
+        except VgdError:  # its worker was lost
             return {}
         return {place: Waiting(*box) for place, box in boxes.items() if box[0] == id}
 

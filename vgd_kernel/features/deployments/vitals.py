@@ -1,6 +1,7 @@
 """Worker health metrics (load, memory, latency, throughput), and the loop that polls them."""
 
 import asyncio
+import contextlib
 import logging
 import time
 from collections.abc import Callable, Collection, Mapping
@@ -70,6 +71,14 @@ class Vitals:
     outboxes: Mapping[str, Waiting] = field(default_factory=dict)
     quiet: Collection[str] = ()
     questions: Mapping[str, int] = field(default_factory=dict)
+
+
+async def keep_in_contact(link: Link) -> None:
+    """Show an outdated worker that its server is there, without renewing its lease."""
+    while True:
+        with contextlib.suppress(VgdError):
+            await link.request("beat", since=None, free=[])
+        await link.rest(BEAT_S)
 
 
 async def poll_vitals(

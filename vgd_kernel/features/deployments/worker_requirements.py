@@ -1,4 +1,4 @@
-"""Checks what a worker needs to run a flow: Python modules and support for its node types.
+"""Checks what a worker needs to run a flow: Python modules and node types.
 
 It lists the needed and the installed modules, and renames node types so that a worker resolves them
 as the server does.
@@ -14,19 +14,10 @@ from pathlib import Path
 from vgd_kernel.features.deployments.packages import NODEJS, as_modules, needed_packages
 from vgd_kernel.features.deployments.planner import DASK, IN_FOLDER
 from vgd_kernel.model.catalog.type_names import BUILTIN_PREFIX
-from vgd_kernel.model.document.forks import FORKS_ENTRY
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import GROUP, Registry, has_type, installed
-from vgd_kernel.services.cluster.card import WorkerCard
-from vgd_kernel.toolkit.python.environment import declarations
 from vgd_kernel.toolkit.python.libraries import entry_points
 from vgd_kernel.toolkit.security.confinement import SANDBOX_TYPE
-
-ENVIRONMENTS = "support for Python environments (upgrade VisualGridDev)"
-"""A pseudo-module that workers list if they support Python environments."""
-
-COPY_IDS = "support for Exactly once after merged branches (upgrade VisualGridDev)"
-"""A pseudo-module that workers list if they tell the copies of a message apart."""
 
 
 def needed_modules(
@@ -45,11 +36,7 @@ def needed_modules(
     own = {name for name in names if name not in installed().guests.versions()}
     foreign = as_modules(names - own) | {module + IN_FOLDER for module in as_modules(own)}
     foreign |= {NODEJS} if packages else set()
-    foreign |= {OVERRIDES} if needs_overrides(entries) else set()
-    foreign |= {ENVIRONMENTS} if declarations(entries) else set()
     foreign |= {DASK} if any(_runs_on_dask(entry, registry) for entry in entries) else set()
-    if any(entry["id"] == FORKS_ENTRY and entry.get("is_required") for entry in entries):
-        foreign |= {COPY_IDS}
     return foreign.union(
         name.partition(".")[0]
         for cls in classes
@@ -67,8 +54,7 @@ def _runs_on_dask(entry: Entry, registry: Registry) -> bool:
 def installed_modules() -> tuple[str, ...]:
     """Return the names of the modules that can be imported here; nothing is imported for it."""
     packages = {point.module for point in entry_points(group=GROUP)}
-    names = {name.partition(".")[0] for name in (*sys.modules, *packages)} | {OVERRIDES}
-    names.update((ENVIRONMENTS, COPY_IDS))
+    names = {name.partition(".")[0] for name in (*sys.modules, *packages)}
     for folder in sys.path:  # pkgutil leaves out namespace packages, such as langgraph
         with contextlib.suppress(OSError):
             paths = Path(folder).iterdir() if folder.endswith("-packages") else ()
@@ -76,34 +62,12 @@ def installed_modules() -> tuple[str, ...]:
     return tuple(sorted(names.union(module.name for module in pkgutil.iter_modules())))
 
 
-QUALIFIED_TYPES = "qualified-types"
-"""Capability of workers on which packages override built-in types, and names may be qualified."""
-
-OVERRIDES = "support for overriding built-in node types (VisualGridDev 0.3)"
-"""A pseudo-module that such workers list, so that the planner can require it."""
-
-
-def needs_overrides(entries: Iterable[Entry]) -> bool:
-    """Return whether a flow has a type that a worker of release 0.2.0 cannot run."""
-    registry = installed()
-    names = {entry["type"] for entry in registry.pinned(entries)}
-    return any(":" in name and registry.overriding(name) for name in names)
-
-
-def named_for(card: WorkerCard, entries: Iterable[Entry]) -> list[Entry]:
+def with_qualified_types(entries: Iterable[Entry]) -> list[Entry]:
     """Return a flow with its types renamed so that a worker resolves them as the server does."""
-    rename = _with_builtin_sandbox if card.can(QUALIFIED_TYPES) else _without_prefix
-    return [rename(entry) for entry in installed().pinned(entries)]
+    return [_with_builtin_sandbox(entry) for entry in installed().pinned(entries)]
 
 
 def _with_builtin_sandbox(entry: Entry) -> Entry:
     """Keep a package on the worker from overriding the node that confines the flow."""
     is_sandbox = has_type(entry, SANDBOX_TYPE)
     return {**entry, "type": BUILTIN_PREFIX + SANDBOX_TYPE} if is_sandbox else entry
-
-
-def _without_prefix(entry: Entry) -> Entry:
-    """Drop a built-in type's prefix for an older worker, unless a package could override it."""
-    name = entry["type"]
-    cls = installed().get(name) if name.startswith(BUILTIN_PREFIX) else None
-    return entry if cls is None or cls.spec.gives_way else {**entry, "type": cls.spec.type}

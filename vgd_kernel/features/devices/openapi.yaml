@@ -107,7 +107,7 @@ components:
       required: [name, state, online, last_seen, version, hostname, address, connection, reserved, labels, label_overrides, flows, backlog, disk_bytes, disk_limit_bytes, clones, problem]
       properties:
         name: {type: string}
-        state: {type: string, enum: [online, reconnecting, offline], description: A device is reconnecting while a restarted server waits for it.}
+        state: {type: string, enum: [online, outdated, reconnecting, offline], description: An outdated device is online and runs another release than the server. A device is reconnecting while a restarted server waits for it.}
         online: {type: boolean}
         last_seen: {type: number, description: Unix time of its last heartbeat.}
         version: {type: string}

@@ -21,6 +21,7 @@ from vgd_kernel.features.deployments.uplink.heartbeat_intervals import PACES, ST
 from vgd_kernel.features.devices.record import REMEDY, DeviceRecord, is_standalone, shares_identity
 from vgd_kernel.model.errors import PeerError, PlatformError, VgdError, WorkerLostError
 from vgd_kernel.services.cluster.card import RESTART, WORKER_LOG, WorkerCard, describe_labels
+from vgd_kernel.services.cluster.handshake import why_outdated
 from vgd_kernel.services.telemetry.snapshot import Snapshot
 from vgd_kernel.system.sqlite import Database
 from vgd_kernel.system.tasks import TaskSet, awake_timeout, cancel_and_wait
@@ -171,8 +172,9 @@ class Devices:
     def _describe(self, record: DeviceRecord) -> Json:
         card, is_online = record.card, record.card.name in self._links
         rejected = self._controller.machine.rejected.get(card.name)
+        outdated = why_outdated(card.name, card.version) if is_online and card.is_outdated else ""
         if is_online:
-            state = "online"
+            state = "outdated" if outdated else "online"
         elif record.is_online:
             state = "reconnecting"
         else:
@@ -194,7 +196,7 @@ class Devices:
             "disk_bytes": record.disk_bytes,
             "disk_limit_bytes": record.disk_limit_bytes,
             "clones": len(record.clones),
-            "problem": record.problem or (rejected.why if rejected else ""),
+            "problem": record.problem or outdated or (rejected.why if rejected else ""),
         }
 
     def _refresh(self) -> None:
@@ -207,6 +209,8 @@ class Devices:
                 record.is_online = until_s is not None and self.monotonic() < until_s
             elif vitals := self._controller.vitals.get(links[-1].card.address):
                 record.see(time.time() - (time.monotonic() - vitals.heard_s))
+            elif links[-1].is_outdated:
+                record.see(time.time())
             record.flows = self._flows_of(record)
             if not links and not record.is_permanent:
                 del self._records[name]
@@ -221,6 +225,8 @@ class Devices:
         flows = (
             {deployment_of(copy.id) for copy in machine.copies_on(card.address)} if card else set()
         )
+        for link in self._open_links(name):
+            flows.update(map(deployment_of, machine.outdated.replicas_on(link.card.address)))
         for item in machine.items.values():
             is_member = name in item.devices and any(item.devices[name].wanted())
             was_here = card is None and item.name in record.flows
@@ -263,8 +269,7 @@ class Devices:
         async with self._screening[card.name]:
             if await self._is_clone(link):
                 await refuse(link, self._report_clone(link).source)
-                if card.fingerprint:  # a clone on an older release keeps reconnecting
-                    self._tasks.spawn(self._reclaim_wires(card.name))
+                self._tasks.spawn(self._reclaim_wires(card.name))
                 return False
             if card.name not in self._records:
                 self._records[card.name] = DeviceRecord(card)
@@ -301,7 +306,8 @@ class Devices:
         for delay_s in (0.0, DISMISSAL_S):
             await asyncio.sleep(delay_s)
             for link in self._open_links(name):
-                link.notify("reopen-wires")
+                if not link.is_outdated:
+                    link.notify("reopen-wires")
 
     def _report_clone(self, link: Link) -> DeviceRecord:
         record = self._records.get(link.card.name) or DeviceRecord(link.card)  # or just removed
@@ -365,10 +371,9 @@ class Devices:
 
     def _capable_link(self, name: str, capability: str, action: str) -> Link:
         link = self.link(name)
-        if not link.card.can(capability):
+        if capability not in link.card.capabilities:
             raise DeploymentStateError(
-                f'Device "{name}" cannot {action}. That requires a current version, started with '
-                f"`vgd worker`; it runs {link.card.version}."
+                f'Device "{name}" cannot {action}. That requires `vgd worker`.'
             )
         return link
 
@@ -386,7 +391,7 @@ class Devices:
             )
         if authority is not None and self._controller.trust is not None:
             await asyncio.to_thread(_revoke, authority, name)
-            await self._controller.trust.check_certificates(tuple(self._controller.links.values()))
+            await self._controller.trust.check_certificates(self._controller.all_links())
         for link in self._open_links(name):
             link.abort()
         while self._controller.machine.worker_named(name) and not self._open_links(name):  # noqa: ASYNC110 - the machine has no event for it
@@ -464,7 +469,7 @@ async def is_alive(link: Link, newcomer: WorkerCard) -> bool:
         except TimeoutError, WorkerLostError:
             if _looks_alike(link, newcomer):
                 return False
-        except VgdError:  # an older worker answers that it does not know the request
+        except VgdError:  # any answer will do
             return True
         else:
             return True

@@ -50,9 +50,7 @@ class RelayDriver:
         if self._is_closed:  # the controller stops after this feature
             return
         card = link.card
-        if not card.can("tables") and not card.embedded:
-            self._open_relay().expect_unknown_holders()
-        elif vitals.tables:
+        if vitals.tables:
             request = partial(link.request, "tables")
             exchange = self._open_relay().hear(
                 card.name, dict(vitals.tables), request, is_device=bool(card.uplink)

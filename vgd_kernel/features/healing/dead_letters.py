@@ -96,8 +96,8 @@ class DeadLetterQueues:
         try:
             async with asyncio.timeout(ANSWER_LIMIT_S):
                 return bool(await ask_replica(self._deployments, copy, "heal.letters", most=1))
-        except (VgdError, TimeoutError) as error:
-            return isinstance(error, FlowError)  # a worker of the previous release
+        except VgdError, TimeoutError:
+            return False
 
     def _is_due(self, id: str) -> bool:
         controller = self._deployments.controller
@@ -141,10 +141,7 @@ class DeadLetterQueues:
         ask = partial(ask_replica, self._deployments, copy)
         with contextlib.suppress(VgdError, TimeoutError):  # it has ended, or is busy
             async with asyncio.timeout(ANSWER_LIMIT_S):
-                try:
-                    return list(await ask("heal.letters", stored=stored, most=room))
-                except FlowError:  # a worker of the previous release
-                    return list(await ask("heal.take")) if room else []
+                return list(await ask("heal.letters", stored=stored, most=room))
         return []
 
     def _warn_if_full(self, flow: str) -> None:

@@ -117,12 +117,6 @@ class Failures:
         sizes = accumulate(letter["bytes"] for letter in oldest)
         return oldest[: max(1, sum(size <= BATCH_BYTES for size in sizes))]
 
-    def take(self) -> list[Json]:
-        """Remove and return some dead letters, for an old server that does not confirm them."""
-        taken = self.letters()
-        self.letters([letter["key"] for letter in taken])
-        return taken
-
 
 def _line(text: str) -> str:
     """Return the beginning of an error's text, for a sentence."""

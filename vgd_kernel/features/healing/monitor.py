@@ -123,7 +123,7 @@ class Monitor:
             async with asyncio.timeout(ANSWER_LIMIT_S):
                 report = await ask_replica(self._deployments, copy, "heal.report")
                 return {**report, "time": self._clock()}
-        except (VgdError, TimeoutError) as error:  # also a worker of a version without healing
+        except (VgdError, TimeoutError) as error:
             logger.debug("%s did not report: %r", copy, error)
             return None
 

@@ -34,7 +34,6 @@ class RunRepairs:
         run = self._run
         return {
             "heal.report": self._report,
-            "heal.take": lambda: self._failures.take(),
             "heal.letters": lambda stored, most: self._failures.letters(stored, most),
             "heal.send": self._send,
             "heal.circuit": self._switch,

@@ -29,7 +29,7 @@ class NodeReading:
         label: Its name, else its type.
         failures: Messages that raised an uncaught error.
         error: The last error's message.
-        last: The last failure; None without one, and from older workers.
+        last: The last failure; None without one.
     """
 
     label: str

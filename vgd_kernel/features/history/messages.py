@@ -155,7 +155,7 @@ class MessageHistory:
 
     async def _ask(self, copy: Any, question: str, **args: Any) -> list[Json]:
         link = self._deployments.controller.links.get(copy.address)
-        # the replica has ended or is busy, or its worker runs an older release
+        # the replica has ended or is busy
         with contextlib.suppress(VgdError, TimeoutError):
             async with asyncio.timeout(ANSWER_LIMIT_S):
                 if link is not None:

@@ -155,7 +155,7 @@ class JobCalls(BaseClient):
         try:
             answer = self._call("GET", url_path("jobs", job, "retry-check"), params=query)
         except ServerError as error:
-            # an older server, or a caller who may only run jobs; the retry reports an unknown run
+            # a caller who may only run jobs; the retry reports an unknown run
             if error.status in (HTTPStatus.NOT_FOUND, HTTPStatus.FORBIDDEN):
                 return []
             raise

@@ -214,9 +214,7 @@ class ClusterSamples:
         for id, run in reading["copies"].items():
             copy = controller.machine.copy(id)
             if copy is not None and copy.address == card.address:  # else it is about to stop there
-                # an older worker reports the age among the counters
-                age_s = reading["ages"][id] if "ages" in reading else run["counted_s"]
-                samples += self._of_replica(id, run, age_s)
+                samples += self._of_replica(id, run, reading["ages"][id])
         for id, before, last in reading.pop("ended", ()):  # a metered link repeats its answers
             labels = {"flow": deployment_of(id), "copy": ""}  # not its successor's
             known = {it.key: it.value for it in run_samples(labels, before)} if before else {}

@@ -28,6 +28,11 @@ WORKER_WAIT_S = 60.0
 TASK_LIMIT_S = 300.0
 UNLOAD_LIMIT_S = 2.0
 
+_NO_WORKERS = (
+    "The Dask cluster has no workers to run the model. Start one, or upgrade an outdated one: "
+    "vgd worker"
+)
+
 _loaded: dict[str, Loaded] = {}
 """On a worker: its models by the key of their replica."""
 
@@ -43,15 +48,13 @@ class DaskReplicas:
 
     async def start(self, version: Version) -> Replica | None:
         taken = {each.worker for each in self.running if each.version == version}
-        workers = await self._workers(wait_s=0 if taken else WORKER_WAIT_S)
+        workers = await self.workers(wait_s=0 if taken else WORKER_WAIT_S)
         load_by_worker = Counter(each.worker for each in self.running)
         free = sorted(set(workers) - taken, key=lambda worker: (load_by_worker[worker], worker))
         if not free and taken:
             return None
         if not free:
-            raise WorkerLostError(
-                "The Dask cluster has no workers to run the model. Start one: vgd worker"
-            )
+            raise WorkerLostError(_NO_WORKERS)
         replica = DaskReplica(self, version, free[0])
         replica.classes = tuple((await replica.run([])).get("classes", ()))
         self.running.add(replica)
@@ -80,7 +83,7 @@ class DaskReplicas:
         running = asyncio.run_coroutine_threadsafe(limited(), client.loop.asyncio_loop)
         return await asyncio.wrap_future(running)
 
-    async def _workers(self, *, wait_s: float) -> list[str]:
+    async def workers(self, *, wait_s: float) -> list[str]:
         async def addresses(client: Any) -> list[str]:
             if wait_s:
                 with contextlib.suppress(TimeoutError):
@@ -103,6 +106,12 @@ class DaskReplica:
     async def run(self, rows: Rows) -> Outputs:
         outputs = await self._submit(rows, None)
         if outputs is None:
+            # Dask may have moved the task from a lost worker to a reserved or outdated one.
+            usable = await self._cluster.workers(wait_s=0)
+            if self.worker not in usable:
+                self.worker = next(iter(usable), "")
+            if not self.worker:
+                raise WorkerLostError(_NO_WORKERS)
             content = await asyncio.to_thread(self._cluster.registry.read, self.version)
             outputs = await self._submit(rows, content)
         assert outputs is not None, "with its file a worker loads the model"

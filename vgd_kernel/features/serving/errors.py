@@ -1,7 +1,5 @@
 """Prediction errors; the model service maps each to an HTTP status."""
 
-from typing import Any
-
 from vgd_kernel.model.errors import FlowError, QueueFullError
 
 
@@ -15,10 +13,6 @@ class DataError(FlowError):
 
 class ColumnError(DataError):
     """A row lacks the model's input. If it comes from a DataFrame, so does every other row."""
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        """Pickle it as a class that earlier releases know."""
-        return DataError, self.args, {"original_type": ColumnError.__name__}
 
 
 class TooLargeError(DataError):

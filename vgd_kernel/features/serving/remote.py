@@ -19,9 +19,6 @@ MAX_RESPONSE_BYTES = 256 * 2**20
 RETRIES = 2
 """For a service that is busy or restarting; a prediction changes nothing."""
 
-_NO_PER_ROW = "unknown field `per_row`"
-"""The error of a service from an earlier release, which predicts all rows or none."""
-
 ResultT = TypeVar("ResultT", bound=Prediction)
 
 
@@ -40,16 +37,7 @@ class RemoteModel:
         return await self._request(Prediction, data=plain(data), version=version)
 
     async def predict_rows(self, rows: Rows, version: int, on_error: OnError) -> RowPredictions:
-        try:
-            return await self._request(RowPredictions, data=rows, version=version, per_row=on_error)
-        except RequestError as error:
-            if _NO_PER_ROW not in str(error):
-                raise
-        if not rows:
-            return RowPredictions(self._fields["model"], "", version, [], {})
-        if not isinstance(rows[0], dict | list | str):  # it would take the rows for one
-            raise RequestError(f"{self._url} is too old for this input column. Upgrade it.")
-        return await self._request(RowPredictions, data=rows, version=version)
+        return await self._request(RowPredictions, data=rows, version=version, per_row=on_error)
 
     async def _request(self, kind: type[ResultT], **fields: Any) -> ResultT:
         try:

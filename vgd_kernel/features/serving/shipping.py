@@ -108,7 +108,7 @@ async def shares_registry(registry: Registry, worker: Link) -> bool:
     """Return whether a worker uses the server's registry."""
     try:
         theirs: str = await worker.request("model-registry")
-    except VgdError:  # it is of an earlier release, or the next request fails too
+    except VgdError:  # the next request fails too
         return False
     return theirs == await asyncio.to_thread(registry.identity)
 

@@ -9,6 +9,8 @@ environment on top of the *base*, the installation that the worker's command sta
 records. The first start of a version is a `trial`: it runs as a child of the old version, which
 decides.
 
+The requests are frozen (`services.cluster.handshake`), because workers of other releases get them.
+
 Different versions read `versions.State` and `trial.Report`, so only add optional fields to them. A
 rollback restores no data: the previous release must be able to open what a worker stores.
 """

@@ -21,7 +21,7 @@ def why_skipped(card: WorkerCard) -> str:
     """Return why a worker cannot be upgraded, or an empty string."""
     if card.embedded:
         return OWN_WORKER
-    if card.can(UPGRADE):
+    if UPGRADE in card.capabilities:
         return ""
     too_old = f"Version {card.version} cannot be upgraded remotely. Upgrade it once on its machine."
-    return next((text for name, text in REFUSALS.items() if card.can(name)), too_old)
+    return next((text for name, text in REFUSALS.items() if name in card.capabilities), too_old)

@@ -25,6 +25,7 @@ from vgd_kernel.features.upgrades.progress import UNDER_WAY, DeviceProgress, Upg
 from vgd_kernel.features.upgrades.release import Release, from_index, from_wheel, lock_for
 from vgd_kernel.features.upgrades.store import HISTORY, UpgradeTable
 from vgd_kernel.model.errors import FlowError, VgdError, WorkerLostError
+from vgd_kernel.services.cluster import handshake
 from vgd_kernel.services.cluster.card import describe_labels
 from vgd_kernel.services.telemetry.snapshot import Sample
 from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
@@ -62,7 +63,7 @@ class Driver:
         self._locks: dict[str, Lock] = {}  # most devices have the same needs
 
     def advance(self, passed_s: float = 0.0) -> dict[str, Link]:
-        links = {link.card.name: link for link in self._controller.links.values()}
+        links = {link.card.name: link for link in self._controller.all_links()}
         cards = {name: link.card for name, link in links.items()}
         if not self._is_busy():
             self.upgrade.continue_for(cards)
@@ -290,6 +291,12 @@ class Upgrades:
                 soak_s=request.soak_s,
                 waves=Waves(shares=tuple(request.shares), max_failures=request.max_failures),
             )
+            if handshake.is_outdated(upgrade.release.version):
+                raise FlowError(
+                    f"Version {upgrade.release.version} would leave the devices outdated, because "
+                    f"the server runs {handshake.RELEASE}. Upgrade the server first, and then the "
+                    "devices to the same version."
+                )
             driver = self._driver_of(upgrade)
             driver.advance()
             if not upgrade.named("installing", "current", "offline"):
@@ -350,7 +357,7 @@ class Upgrades:
     def _select(self, request: UpgradeRequest) -> dict[str, DeviceProgress]:
         if sum(map(bool, (request.devices, request.labels, request.all))) != 1:
             raise FlowError("Select the devices in one way: by name, by labels, or all of them.")
-        cards = (link.card.to_json() for link in self._deployments.controller.links.values())
+        cards = (link.card.to_json() for link in self._deployments.controller.all_links())
         known = {row["name"]: row for row in (*self._devices.all(), *cards)}
         if unknown := sorted(set(request.devices) - known.keys()):
             raise UnknownWorkerError(

@@ -8,7 +8,7 @@ This happens only at forks whose branches meet again before a node with ``exactl
 wires cost nothing, and their messages are identified by ``_msgid`` alone.
 """
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import field
 from functools import cached_property, partial
@@ -37,7 +37,6 @@ class Forks:
     Attributes:
         receivers: Each is the first node of a branch, which begins at its input.
         senders: A branch begins at each of their outputs.
-        inside: The nodes from there to a node that writes each message once.
         switches: The outputs of each *switch* that meet again. Only a message that takes several
             of them has forked.
         listeners: The *catch* and *complete* nodes, where a branch begins for each node that they
@@ -45,17 +44,13 @@ class Forks:
             it failed is a retry, and no copy.
         functions: The code nodes whose outputs meet again. They count as `senders` only in a run
             where each output keeps the ``_msgid``; see `vgd_kernel.engine.delivery.part_ids`.
-        paths: Where each node's messages go next on their way to a node that writes them once,
-            with or without a wire. The hidden entry omits this.
     """
 
     receivers: set[str] = field(default_factory=set)
     senders: set[str] = field(default_factory=set)
-    inside: set[str] = field(default_factory=set)
     switches: dict[str, set[int]] = field(default_factory=dict)
     listeners: dict[str, set[str]] = field(default_factory=dict)
     functions: set[str] = field(default_factory=set)
-    paths: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set), compare=False)
 
     def stamps(self, sender: Entry, port: int, receiver: str) -> list[Stamp]:
         """Return a function for each branch that begins on a wire."""
@@ -87,34 +82,14 @@ class Forks:
                 copies[port] = on_branch(msgs[port], f"{switch}:{port}")
         return copies
 
-    def cross_border(self, own: Collection[str], others: Collection[str]) -> bool:
-        """Return whether a partition exchanges copies that only their IDs tell apart.
-
-        Branches that merely leave it do not count, because the receiver knows them by their wires.
-
-        Args:
-            own: The IDs of its nodes.
-            others: Those of the other partitions.
-        """
-        following = self.paths.__getitem__
-        origins = [*self.senders, *self.switches, *self.listeners]
-        with_copies = set(reachable([*origins, *self.receivers], following))
-        hops = [(id, to) for id, targets in self.paths.items() for to in targets]
-        hops = [(id, to) for id, to in hops if id in with_copies or to in self.receivers]
-        if any(id in others and to in own for id, to in hops):
-            return True
-        merges = [id for id, count in Counter(to for _, to in hops).items() if count > 1]
-        merged = set(reachable([*origins, *merges], following))
-        return any(id in own and id in merged and to in others for id, to in hops)
-
     def entry(self) -> Entry:
-        """Return the hidden entry. It is a disabled comment, which older workers ignore."""
+        """Return the hidden entry. It is a disabled comment."""
         return {
             "id": FORKS_ENTRY,
             "type": "comment",
             "d": True,
             "wires": [],
-            "forks": [sorted(self.receivers), sorted(self.senders), sorted(self.inside)],
+            "forks": [sorted(self.receivers), sorted(self.senders)],
             "switches": {id: sorted(ports) for id, ports in self.switches.items()},
             "listeners": {id: sorted(retried) for id, retried in self.listeners.items()},
             "functions": sorted(self.functions),
@@ -122,10 +97,10 @@ class Forks:
 
     @classmethod
     def from_entry(cls, entry: Entry) -> Forks:
-        receivers, senders, inside = (set(ids) for ids in entry["forks"])
+        receivers, senders = (set(ids) for ids in entry["forks"][:2])
         switches = {id: set(ports) for id, ports in entry["switches"].items()}
         listeners = {id: set(retried) for id, retried in entry["listeners"].items()}
-        return cls(receivers, senders, inside, switches, listeners, set(entry["functions"]))
+        return cls(receivers, senders, switches, listeners, set(entry["functions"]))
 
 
 def on_branch(msg: Message, name: str) -> Message:
@@ -190,7 +165,6 @@ class _Search:
                 (n, to) for n, to in wires_of(entry) if to in upstream or (id, to) == last_wire
             ]
             called = upstream.intersection(self._called_by(id))
-            forks.paths[id].update(called, (to for _, to in wires))
             self._add_outputs(id, wires, upstream)
             if called and wires:  # one copy takes the call, and another the output
                 forks.senders.add(id)
@@ -205,8 +179,6 @@ class _Search:
                 self._add_listener(id, is_merged=len(roots) > 1)
         if len(started := roots.intersection(self._starts)) > 1:
             forks.senders.update(started)
-        firsts = upstream & (forks.receivers | forks.senders)
-        forks.inside.update(reachable(firsts, lambda id: upstream.intersection(self._targets[id])))
 
     def _add_outputs(self, id: str, wires: list[tuple[int, str]], upstream: set[str]) -> None:
         """Add the wires of a node, by output if the node tells its outputs apart as it sends."""
@@ -244,8 +216,6 @@ class _Search:
         self._searched_calls.add(call)
         body = self._body(self._called_by(call))
         ends = [id for id in body if returns(self._nodes[id])]
-        for end in ends:
-            self._forks.paths[end].add(call)
         self._add_within(set(reachable(ends, lambda id: self.senders[id] & body)))
 
     def _add_listener(self, id: str, *, is_merged: bool) -> None:
@@ -261,7 +231,6 @@ class _Search:
         for source in sorted(watched):
             if is_catch and self._nodes[source]["type"] == "debug":
                 continue  # it only logs its errors, and wiring it up must not change any ID
-            self._forks.paths[source].add(id)
             self.add_before(source)  # two copies may fail at the same node
 
     def _following(self, id: str) -> list[str]:

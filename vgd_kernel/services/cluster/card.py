@@ -6,25 +6,12 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any, Self
 
+from vgd_kernel.services.cluster.handshake import is_outdated
+
 logger = logging.getLogger(__name__)
 
 CARD_KEY = "vgd"
 """Key of the card in the Dask scheduler's information about a worker."""
-
-PROTOCOL = 4
-"""The version of links and wires. Raising it cuts off all older workers: prefer a capability."""
-
-FOLDERS = "folders"
-"""The capability to start the relative paths of a deployment at its folder."""
-
-HTTP_TUNNEL = "http-tunnel"
-"""The worker reports its HTTP routes, and takes requests from the server's gateway."""
-
-DIALS_OUT = "dials-out"
-"""The worker can dial the server's join port, for its link or for relayed wires."""
-
-ENVIRONMENTS = "python-environments"
-"""The worker receives wheels and files, and builds Python environments of them."""
 
 RESTART = "restart"
 """The worker restarts its process on request; only ``vgd worker`` adds this capability."""
@@ -32,30 +19,12 @@ RESTART = "restart"
 WORKER_LOG = "worker-log"
 """The worker sends its recent output on request; only ``vgd worker`` adds this capability."""
 
-CAPABILITIES: tuple[str, ...] = (
-    DIALS_OUT,
-    ENVIRONMENTS,
-    FOLDERS,
-    HTTP_TUNNEL,
-    "backlogs",
-    "faults",
-    "job-pandas",
-    "job-retries",
-    "job-runs",
-    "qualified-types",
-    "send-to-button",
-    "tables",
-)
-"""The features that workers of this version have and those of release 0.2.0 lack.
-
-A server accepts the workers of the previous release. So an addition to the protocol gets a name
-here, and the server checks `WorkerCard.can` before it relies on that addition.
-"""
-
 
 @dataclass(frozen=True, slots=True)
 class WorkerCard:
     """A worker's description, published in the Dask scheduler's worker information.
+
+    Workers of every release send it, so only add optional fields (see `handshake`).
 
     Attributes:
         name: A readable name that is unique in its cluster.
@@ -67,14 +36,14 @@ class WorkerCard:
         labels: Its role and location, as ``key: value``.
         resources: The amounts of its Dask resources, by name.
         version: The VisualGridDev version.
-        protocol: The protocol version; see `PROTOCOL`.
+        protocol: The protocol version; see `handshake.PROTOCOL`.
         pid: The process ID on its machine.
         embedded: Whether it belongs to a server's built-in cluster.
         secure: Whether it has an identity, and all its connections use TLS.
         wires_address: The address where it receives messages from other workers.
         wires_key: The public key for those connections (CURVE, Z85).
         home: Identifies its data directory, and survives a reboot; empty if it has none.
-        capabilities: Its `CAPABILITIES`.
+        capabilities: The optional requests that it accepts, which depend on how it was started.
         reserved: Whether it runs only work that requests one of its labels.
         uplink: The name of its pace, set by the server for a worker that has dialed in. Its host
             and port then only identify its process, and Dask tasks do not reach it.
@@ -113,9 +82,10 @@ class WorkerCard:
         """``direct``, ``dial-out`` or ``metered``."""
         return {"": "direct", "standard": "dial-out"}.get(self.uplink, self.uplink)
 
-    def can(self, capability: str) -> bool:
-        """Return whether the worker has one of `CAPABILITIES`."""
-        return capability in self.capabilities
+    @property
+    def is_outdated(self) -> bool:
+        """Whether it runs another release than this process."""
+        return is_outdated(self.version)
 
     def matches(self, labels: Mapping[str, str]) -> bool:
         """Return whether the worker has all of these labels; a reserved one requires some."""
@@ -179,7 +149,13 @@ def read_cards(identity: Mapping[str, Any]) -> list[WorkerCard]:
     return cards
 
 
+def up_to_date(identity: Mapping[str, Any]) -> list[str]:
+    """Return the addresses of the workers of this release, and of plain Dask workers."""
+    cards = {address: card_data(each) for address, each in identity.get("workers", {}).items()}
+    return [at for at, card in cards.items() if not (card and is_outdated(card.get("version", "")))]
+
+
 def unreserved(identity: Mapping[str, Any]) -> list[str]:
     """Return the addresses of the workers that accept work without labels."""
-    workers = identity.get("workers", {}).items()
-    return [address for address, each in workers if not card_data(each).get("reserved")]
+    workers = identity.get("workers", {})
+    return [at for at in up_to_date(identity) if not card_data(workers[at]).get("reserved")]

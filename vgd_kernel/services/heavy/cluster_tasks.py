@@ -275,6 +275,7 @@ async def _submitted(
     """Submit a task and return its result."""
     from distributed.sizeof import sizeof
 
+    from vgd_kernel.services.cluster.handshake import RELEASE
     from vgd_kernel.services.heavy.task import perform_task
     from vgd_kernel.services.tables.arrow import knows_arrow
 
@@ -282,7 +283,9 @@ async def _submitted(
     sent: Any = value
     if sizeof(value) > SCATTER_BYTES:
         (sent,) = await client.scatter([value], hash=False, direct=direct)
-    future = client.submit(perform_task, work, sent, arrow=knows_arrow(), pure=False, **where)
+    future = client.submit(
+        perform_task, work, sent, arrow=knows_arrow(), release=RELEASE, pure=False, **where
+    )
     looking = asyncio.ensure_future(_look_for_worker(client, where["resources"], on_warning))
     try:
         result: Packed = await client.gather(future, direct=direct)
@@ -330,10 +333,10 @@ async def _with_events(
 
 
 async def _avoiding_reserved(client: Any) -> list[str]:
-    """Return the workers for a task without labels; none, meaning any, unless some are reserved.
+    """Return the workers for a task without labels; none, meaning any, if all accept it.
 
     Raises:
-        PlatformError: All are reserved.
+        PlatformError: All are reserved or outdated.
     """
     from vgd_kernel.services.cluster.card import unreserved
 
@@ -356,14 +359,17 @@ async def _labelled(client: Any, labels: Mapping[str, str]) -> list[str]:
         PlatformError: No worker matches.
     """
     from vgd_kernel.services.cluster.card import describe_labels, read_cards
+    from vgd_kernel.services.cluster.handshake import why_outdated
 
     until_s = time.monotonic() + WORKER_WAIT_S
     while True:
         cards = read_cards(await client.scheduler.identity())
-        names = [card.name for card in cards if card.matches(labels)]
-        if names:
+        matches = [card for card in cards if card.matches(labels)]
+        if names := [card.name for card in matches if not card.is_outdated]:
             return names
         if time.monotonic() > until_s:
+            if matches:
+                raise PlatformError(why_outdated(matches[0].name, matches[0].version))
             required = describe_labels(labels)
             if not required:
                 raise PlatformError(

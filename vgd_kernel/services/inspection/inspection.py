@@ -69,7 +69,7 @@ class Inspection:
             context_questions(self.running, self.values),
             self.breakpoints.questions(),
             self.recordings.questions(),
-            peek_questions(self.retention, self.values, self.shown.computed),
+            peek_questions(self.retention, self.shown.computed),
             self.data.questions(),
             {"data.node": ReadOnly(self._summary)},
         )

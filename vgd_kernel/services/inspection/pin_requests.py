@@ -1,32 +1,24 @@
-"""Handles ``peek.*`` requests: returns a node's last output as pinned test data.
-
-For older clients, it also lists the messages that a node received and sent.
-"""
+"""Handles ``peek.pin`` requests: returns a node's last output as pinned test data."""
 
 import asyncio
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.scheduling.sizes import estimated_bytes
-from vgd_kernel.model.errors import FlowError, MessageError
+from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import Message, clone
 from vgd_kernel.services.inspection.node_data import NodeData, PortData, RetainedMessage
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 from vgd_kernel.services.inspection.retention import Retention
 from vgd_kernel.services.pins import check_value_size, write_pin
 from vgd_kernel.toolkit.values.deferred import Deferred, computed
-from vgd_kernel.toolkit.values.preview import preview
-
-LISTED = 20
-"""Messages that ``peek.read`` lists in each direction, the newest."""
 
 
 def peek_questions(
-    retention: Retention, values: ValueCache, computed_data: Mapping[str, NodeData]
+    retention: Retention, computed_data: Mapping[str, NodeData]
 ) -> Mapping[str, Ask]:
-    """Return ``peek.pin``, ``peek.read`` and ``peek.close``; see `ShownData.computed`."""
+    """Return ``peek.pin``; see `ShownData.computed`."""
 
     async def pin(node: str, used_bytes: int = 0) -> dict[str, Any] | None:
         """Return the last output of a node as a pin, or None if it was not retained."""
@@ -38,37 +30,7 @@ def peek_questions(
         outputs = await asyncio.to_thread(_computed, outputs)
         return await asyncio.to_thread(write_pin, outputs, used_bytes=used_bytes)
 
-    def listed(ports: Sequence[PortData], *, is_output: bool) -> list[dict[str, Any]]:
-        messages = [(each, port.port) for port in ports for each in port.messages]
-        return [
-            {
-                "number": each.number,
-                "time": each.time_s,
-                "port": port if is_output else 0,
-                "msg": preview(each.msg),
-                "ref": values.keep({"msg": each.msg}),
-            }
-            for each, port in sorted(messages, key=lambda pair: pair[0].time_s)[-LISTED:]
-        ]
-
-    def read(node: str) -> dict[str, Any]:
-        retention.lease()
-        data = retention.node_data(node)
-        if data is None:
-            raise FlowError("This node has not run. Run the flow first.")
-        return {
-            "in": listed(data.inputs, is_output=False),
-            "out": listed(data.outputs, is_output=True),
-            "seen": {
-                "in": sum(port.count for port in data.inputs),
-                "out": sum(port.count for port in data.outputs),
-            },
-        }
-
-    def close(node: str) -> None:
-        """Do nothing, because retention expires automatically."""
-
-    return {"peek.pin": ReadOnly(pin), "peek.read": ReadOnly(read), "peek.close": close}
+    return {"peek.pin": ReadOnly(pin)}
 
 
 def _computed(outputs: list[list[Message]]) -> list[list[Message]]:

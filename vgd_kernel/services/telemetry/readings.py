@@ -84,8 +84,7 @@ def run_samples(labels: Mapping[str, str], reading: Json) -> Iterator[Sample]:
     yield Sample("vgd_flow_messages_total", labels, sum(node["received"] for node in nodes))
     yield Sample("vgd_flow_errors_total", labels, sum(node["errors"] for node in nodes))
     by_nodes = sum(node["totals"].get("dropped", 0) for node in nodes)
-    by_limits = reading.get("dropped", 0)  # a worker of release 0.2.0 does not count them
-    yield Sample("vgd_flow_lost_total", labels, by_limits + by_nodes)
+    yield Sample("vgd_flow_lost_total", labels, reading["dropped"] + by_nodes)
     yield Sample("vgd_flow_queued", labels, reading["queued"])
     yield Sample("vgd_flow_queue_limit", labels, reading["queue_limit"])
     yield Sample("vgd_flow_busy_seconds_total", labels, reading["busy_s"])
@@ -95,8 +94,7 @@ def run_samples(labels: Mapping[str, str], reading: Json) -> Iterator[Sample]:
     yield from _histogram("vgd_flow_latency_seconds", labels, buckets, sum_s)
     for id, node in reading["nodes"].items():
         own = fixed_labels(**labels, node=id)
-        label = node.get("label") or node["name"] or node["type"]  # older workers send no label
-        names = {"name": node["name"], "type": node["type"], "label": label}
+        names = {"name": node["name"], "type": node["type"], "label": node["label"]}
         yield Sample("vgd_node_info", own | names, 1)
         yield Sample("vgd_node_messages_total", own, node["received"])
         yield Sample("vgd_node_sent_total", own, node["sent"])

@@ -12,7 +12,7 @@ FaultKind = Literal["left-out", "not-started", "interrupted", "starting"]
 """Skipped, failed to start, stopped working, or still starting."""
 
 HELD_BACK = "backpressure"
-"""The ``type`` of the fault of a flow that takes no messages. Older servers refuse a new kind."""
+"""The ``type`` of the fault of a flow that takes no messages."""
 
 WAITS_FOR = "waits for {}, and its writes do not wait on disk."
 """Follows a node's name in such a fault, with one of `OBSTACLES`, by which an alert names it."""
@@ -78,10 +78,7 @@ class Fault:
 
 
 def shown(status: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the status of a deployment or partition for display, merged with its condition.
-
-    A server of release 0.2.0 reports no conditions.
-    """
+    """Return the status of a deployment or partition for display, merged with its condition."""
     return {"faults": [], **status, **status.get("condition", {})}
 
 

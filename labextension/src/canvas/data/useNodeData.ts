@@ -44,9 +44,7 @@ export function useNodeData(node: string, drawn = node, isComputing = false): An
         const data: unknown = await host.ask('data.node', { node });
         next = { data: isObject(data) ? (data as unknown as NodeData) : null, reason: '' };
       } catch (error) {
-        const reason = reasonOf(error);
-        const isOld = reason.includes('peek.read'); // the questions that it lists instead
-        next = { data: null, reason: isOld ? 'Upgrade the worker to see its data here.' : reason };
+        next = { data: null, reason: reasonOf(error) };
       }
       if (state.isOver) return;
       const isRunning = isComputing || live.verdict()?.state === 'running';

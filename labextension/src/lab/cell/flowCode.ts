@@ -42,7 +42,7 @@ interface CodeFrame {
   readonly isActive: boolean;
   /** Neither the code nor the notebook's metadata has positions. */
   readonly isAutomatic: boolean;
-  /** The direction in which those positions are shown. Older kernels send none. */
+  /** The direction in which those positions are shown. */
   readonly direction?: Direction;
   /** The key of its layout. */
   readonly key: string;
@@ -52,7 +52,6 @@ interface CodeFrame {
   readonly cells: readonly (readonly [id: string, source: string])[];
   readonly spans: Readonly<Record<string, Span>>;
   readonly bindings: CodeState['bindings'];
-  /** Older kernels send none. */
   readonly usedNodes?: readonly string[];
 }
 
@@ -261,7 +260,7 @@ export class FlowCode implements CodeWriter {
       step: action.step.id,
       replay: action.step.isReplay,
       is_automatic: action.isAutomatic,
-      ...(direction === 'down' && { direction }), // an older kernel does not know the argument
+      direction,
       update: base64(action.update),
       sources: notebook.sources(),
       choices,

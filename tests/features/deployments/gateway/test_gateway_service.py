@@ -448,14 +448,6 @@ async def test_a_worker_on_another_address_of_the_machine_keeps_the_same_port(ma
         assert [await machine.get(each) for each in (url, own_url)] == ["1", "1"]
 
 
-async def test_an_older_worker_keeps_the_port_and_the_deployment_says_so(machine, monkeypatch):
-    monkeypatch.setattr("vgd_kernel.features.deployments.worker.worker.CAPABILITIES", ())
-    async with machine.server(await machine.worker("old")) as service:
-        assert await deploy(service, "hook", hook("/hook", "1")) is None
-        assert "older release" in service.describe("hook")["url_notes"][0]
-        assert await machine.get("/hook") == "1"
-
-
 async def test_the_servers_password_tls_and_static_files_cover_deployments(machine, tmp_path):
     await make_certificate(tmp_path)
     (tmp_path / "public").mkdir()

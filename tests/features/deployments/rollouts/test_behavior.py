@@ -7,7 +7,7 @@ import pytest
 from operations.judging import FAULTS, SHAPES, is_stopped, simulate
 
 from vgd_kernel.features.deployments.partitions import cut
-from vgd_kernel.features.deployments.rollouts.behavior import OLDER_WORKER, Behavior
+from vgd_kernel.features.deployments.rollouts.behavior import Behavior
 from vgd_kernel.features.deployments.rollouts.goals import Goal
 from vgd_kernel.features.deployments.rollouts.judge import Trial
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
@@ -149,11 +149,6 @@ def test_an_end_behind_a_batch_may_differ_but_not_stay_silent():
     assert play(counts(900, 1), counts(100, 1), end=end).ruling == "passed"
     silent = play(counts(900, 1), counts(100, 0), end=end)
     assert (silent.phase, silent.share) == ("waiting", 10)
-
-
-def test_a_worker_of_an_older_version_is_judged_by_errors_and_the_rollout_says_so():
-    course = play(counts(900, 900), {"messages": 100, OLDER_WORKER: 1})
-    assert (course.ruling, "older version" in course.note) == ("passed", True)
 
 
 def test_a_rollout_that_an_earlier_version_stored_goes_on():

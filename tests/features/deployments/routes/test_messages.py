@@ -1,7 +1,6 @@
 """Messages into and out of a deployment: the form of NaN, and nodes that have a button."""
 
 import json
-from dataclasses import replace
 
 import pytest
 
@@ -51,15 +50,9 @@ async def test_nan_is_null_unless_the_marked_form_is_requested(call, deploy, jp_
     await call("GET", MESSAGES, name="d", query={"numbers": "nan"}, expect=400)
 
 
-async def test_a_message_reaches_read_table_or_is_refused_for_an_older_worker(call, deploy, keeper):
+async def test_a_message_reaches_read_table(call, deploy):
     await deploy()
     body = {"node": "read", "msg": {"payload": "k,v\na,1\n"}}
     await call("POST", MESSAGES, name="d", body=body, expect=202)
     (record,) = (await call("GET", MESSAGES, name="d", query={"wait_s": 30}))["messages"]
     assert record["value"]["data"] == [["a", 1]]
-
-    for link in keeper.platform.deployments._router._running("d").values():
-        link.card = replace(link.card, capabilities=())
-    refusal = await call("POST", MESSAGES, name="d", body=body, expect=409)
-    assert "Upgrade the worker" in refusal["message"]
-    await call("POST", MESSAGES, name="d", body={"node": "gap", "msg": {"a": 1}}, expect=202)

@@ -31,7 +31,7 @@ async def test_an_upgrade_is_checked_recorded_and_audited(call, vgd, keeper, tmp
         (("--to", new), "Select the devices"),
         (("--to", new, "there"), "Unknown device: there"),
         (("--to", new, "--on", "a=b"), "No device has the labels a=b"),
-        (("--to", new, "here"), "here is skipped: It was not started with `vgd worker`"),
+        (("--to", new, "here"), "Version 9 would leave the devices outdated"),
         (("--to", ">=1", "here"), "Invalid version"),
         (("--to", "absent.whl", "here"), "Cannot read"),
         (("--status", "--all"), "only to a new upgrade"),
@@ -53,7 +53,7 @@ async def test_an_upgrade_is_checked_recorded_and_audited(call, vgd, keeper, tmp
 async def test_an_upgrade_of_only_offline_devices_awaits_them(vgd, tmp_path, monkeypatch):
     away = {"name": "away", "version": "1", "labels": {}}
     monkeypatch.setattr(Devices, "all", lambda self: [away])
-    new = wheel(tmp_path, "visualgriddev", "9", FILES)
+    new = wheel(tmp_path, "visualgriddev", version("visualgriddev"), FILES)
     code, output = await vgd("device", "upgrade", "--to", new, "away")
     assert (code, "They are upgraded when they return" in output) == (1, True), output
     code, output = await vgd("device", "upgrade", "--cancel")

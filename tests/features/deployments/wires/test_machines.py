@@ -3,12 +3,11 @@
 from collections import deque
 from dataclasses import dataclass, field
 
-import msgspec
 import pytest
 from hypothesis import event, given, settings
 from hypothesis import strategies as st
 
-from vgd_kernel.features.deployments.wires.frames import Data, Open, read_by_receiver, write
+from vgd_kernel.features.deployments.wires.frames import Data, Open
 from vgd_kernel.features.deployments.wires.inlet import Ended, Handled, Inlet, Received, Reply, Take
 from vgd_kernel.features.deployments.wires.outlet import MAX_DEFERRED, Outlet
 from vgd_kernel.features.deployments.wires.outlet_events import (
@@ -310,19 +309,6 @@ def test_a_lost_batch_is_sent_again_without_a_new_connection():
         world.deliver()
         world.reply()
     assert world.receiver.got == [1, 2, 3, 4]
-
-
-def test_data_frames_of_release_0_2_and_of_today_are_read_by_both():
-    class OldData(msgspec.Struct, array_like=True, tag=2):
-        stream: int
-        first: int
-        count: int
-
-    assert msgspec.msgpack.decode(write(Data(1, 5, 2, 4)), type=OldData) == OldData(1, 5, 2)
-    inlet = Inlet("life")
-    inlet.handle(Received(b"", Open(1, "wire", "0", 1, "old", 1)))
-    frame = read_by_receiver(msgspec.msgpack.encode(OldData(1, 5, 2)))
-    assert inlet.handle(Received(b"", frame)) == [Take("0", "old", 0, 6)]
 
 
 def test_after_a_death_a_thousand_suspects_need_no_thousand_round_trips():

@@ -64,9 +64,6 @@ async def test_a_table_that_no_device_shares_stays_where_it_is(site):
     site.files["a"].write(STOCK, [{"part": "bolt"}])
     await site.beat()
     assert site.requests == 0
-    site.relay.expect_unknown_holders()
-    await site.beat()
-    assert len(site.files["server"].read(STOCK, {})) == 1
 
 
 async def test_direct_workers_leave_their_tables_to_the_mesh(site):

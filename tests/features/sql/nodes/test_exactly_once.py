@@ -8,11 +8,6 @@ from scripted_nodes import core, on_tab
 
 from vgd_kernel import Flow
 from vgd_kernel.features.deployments.partitions import cut
-from vgd_kernel.features.deployments.worker_requirements import (
-    COPY_IDS,
-    installed_modules,
-    needed_modules,
-)
 from vgd_kernel.model.document.forks import FORKS_ENTRY, Forks, find_forks
 from vgd_kernel.toolkit.distribution.placement import Placement
 from vgd_kernel.toolkit.runtime.buffering import derived_id
@@ -310,31 +305,6 @@ def test_a_debug_node_with_two_wires_changes_no_id(tmp_path):
 EITHER = core("go", "switch", wires=[["a"], ["b"]], **BOTH | {"checkall": "false"})
 
 
-@pytest.mark.parametrize(
-    ("entries", "on_edge", "sites"),
-    [
-        (DIAMOND, "source", set()),
-        (DIAMOND, "go", {"central"}),
-        (DIAMOND, "go a b", {"central"}),
-        (DIAMOND, "go a b merge", {"edge", "central"}),
-        (DIAMOND, "merge", {"edge", "central"}),
-        ([EITHER, *DIAMOND[1:]], "go a b merge", set()),
-        (FORKS["outputs"], "go", {"edge", "central"}),
-        (FORKS["subroutine"], "go in a b back", {"edge", "central"}),
-        ([*TWO_FAILURES, CATCH | {"scope": ["b"]}], "go a b catch", {"edge", "central"}),
-    ],
-)
-def test_older_workers_get_no_partition_that_would_lose_copies(tmp_path, entries, on_edge, sites):
-    placed = []
-    for entry in (step("source", "go"), *entries, step("merge", "store"), store(tmp_path)):
-        site = "edge" if entry["id"] in ("source", *on_edge.split()) else "central"
-        placed.append(entry | {"vgd": {"placement": {"labels": {"site": site}}}})
-    parts = cut(on_tab(*placed), Placement()).partitions
-    demanding = [part for part in parts if COPY_IDS in needed_modules(part.entries)]
-    assert {part.placement.labels["site"] for part in demanding} == sites
-    assert COPY_IDS in installed_modules()
-
-
 def test_a_retry_through_a_catch_node_keeps_its_id(tmp_path):
     code = "assert 'error' in msg or msg['payload'] == 2\nreturn msg"
     work = core("work", "python", "merge", code=code)
@@ -342,5 +312,5 @@ def test_a_retry_through_a_catch_node_keeps_its_id(tmp_path):
 
 
 def test_a_partition_reads_every_kind_of_fork():
-    forks = Forks({"a"}, {"b"}, {"a", "b"}, {"switch": {0, 2}}, {"catch": {"a"}}, {"code"})
+    forks = Forks({"a"}, {"b"}, {"switch": {0, 2}}, {"catch": {"a"}}, {"code"})
     assert find_forks({FORKS_ENTRY: forks.entry()}) == forks

@@ -78,7 +78,7 @@ def promotion_lines(promotion: Json) -> Iterator[str]:
 
 
 def url_lines(status: Mapping[str, Any]) -> list[str]:
-    """Return a line for each URL in a deployment's JSON; a server of release 0.2.0 sends none.
+    """Return a line for each URL in a deployment's JSON.
 
     >>> url_lines({"urls": [{"kind": "http", "method": "GET", "url": "http://127.0.0.1:1880/a"}]})
     ['GET http://127.0.0.1:1880/a']

@@ -22,11 +22,14 @@ def run(arguments: argparse.Namespace) -> int:
     with server() as client:
         if arguments.workers:
             cluster = client.cluster()
+            outdated = [each | {"outdated": True} for each in cluster["outdated"]]
+            if not arguments.json:
+                outdated = [it | {"version": f"{it['version']} (outdated)"} for it in outdated]
             rows, columns = (
-                cluster["workers"],
+                [*cluster["workers"], *outdated],
                 ("name", "address", "labels", "version", "pid", "connection"),
             )
-            refusals = (each["reason"] for each in cluster["refused"])
+            refusals = (each["reason"] for each in (*outdated, *cluster["refused"]))
             for problem in (cluster["problem"], *refusals, *(row.get("busy") for row in rows)):
                 if problem:
                     say(f"vgd: {problem}", error=True)
@@ -40,7 +43,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _rows(deployment: dict[str, Any]) -> Iterator[dict[str, Any]]:
-    # the overview's reason is that of `vgd top`; an older server sends none
+    # the overview's reason is that of `vgd top`
     yield shown(deployment) | deployment.get("overview", {})
     yield from map(shown, _parts(deployment))
 

@@ -152,8 +152,6 @@ class BacklogTracker:
 
     async def sync(self, link: Link, *, adopt: bool = False) -> bool:
         """Send a worker its orders and read its report; return whether a backlog is moving."""
-        if not link.card.can("backlogs"):
-            return False
         address = link.card.address
         try:
             async with self._locks[address]:

@@ -25,7 +25,6 @@ from vgd_kernel.features.deployments.control.backlogs import BacklogTracker
 from vgd_kernel.features.deployments.control.catalog import Catalog, DeploymentSpec
 from vgd_kernel.features.deployments.control.journals import Journals
 from vgd_kernel.features.deployments.control.leadership import Leadership
-from vgd_kernel.features.deployments.control.legacy_faults import watch_legacy, with_faults
 from vgd_kernel.features.deployments.control.orders import Orders, Preparer
 from vgd_kernel.features.deployments.control.placement_events import (
     NEVER_SEEN,
@@ -39,6 +38,7 @@ from vgd_kernel.features.deployments.control.placement_events import (
     Joined,
     Load,
     Lost,
+    Outdated,
     Place,
     PrepareOn,
     Refused,
@@ -65,10 +65,11 @@ from vgd_kernel.features.deployments.state_sync import StateWriter
 from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.features.deployments.store.replicas import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.state import StateTable
-from vgd_kernel.features.deployments.vitals import Vitals, poll_vitals
+from vgd_kernel.features.deployments.vitals import Vitals, keep_in_contact, poll_vitals
 from vgd_kernel.model.errors import WorkerLostError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.services.cluster.card import RESTART, WorkerCard
+from vgd_kernel.services.cluster.handshake import RELEASE, why_outdated
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.process import describe_exit, runs
@@ -99,7 +100,8 @@ class Controller:
 
     Attributes:
         machine: The placement machine; read-only for other classes.
-        links: Open links, by worker address.
+        links: Open links to the workers of this release, by address.
+        outdated: Those to the workers of other releases; see `services.cluster.handshake`.
         uplinks: The connections that workers have dialed.
         types_of: Returns the node types of a revision.
         confine: Returns the entries of a revision under its policy, and the sandbox of its order.
@@ -150,6 +152,7 @@ class Controller:
         """
         self.machine = PlacementMachine(own_workers=own_workers)
         self.links: dict[str, Link] = {}
+        self.outdated: dict[str, Link] = {}
         self.uplinks = Uplinks(self.links, self.see, silent_after_s)
         self._unreachable = UnreachableWorkers()
         self.backlogs = BacklogTracker(catalog, self.machine, journals, on_show)
@@ -229,9 +232,13 @@ class Controller:
         self._tasks.spawn(self.leading.run())
         self._tasks.spawn(self.uplinks.follow(self.leading))
         if self.trust is not None:
-            self._tasks.spawn(self.trust.run(self.links.values))
+            self._tasks.spawn(self.trust.run(self.all_links))
         self._tasks.spawn(self._drive())
         self._tasks.spawn(self._settle(workers, expected))
+
+    def all_links(self) -> list[Link]:
+        """Return the open links, including those to outdated workers."""
+        return [*self.outdated.values(), *self.links.values()]
 
     async def _settle(self, workers: dict[str, WorkerCard], expected: Callable[[], int]) -> None:
         """Reconnect to each replica's last worker; ``workers`` is keyed by replica ID."""
@@ -273,11 +280,11 @@ class Controller:
     async def _is_away(self, card: WorkerCard) -> bool:
         """Try to reach a worker; return True if it is unreachable but may still be running."""
         await self._ensure_link(card).wait()
-        if card.address in self.links:
+        if card.address in self.links or card.address in self.outdated:
             return False
         if self._is_busy(card.address):
             return True
-        if any(_is_successor(link.card, card) for link in self.links.values()):
+        if any(_is_successor(link.card, card) for link in self.all_links()):
             return False
         rejection = self.machine.rejected.get(card.name)
         is_refused = rejection is not None and rejection.card.address == card.address
@@ -312,18 +319,30 @@ class Controller:
         is_busy = False
         try:
             await self.leading.held()  # a connection renews the lease
+            if card.embedded and card.is_outdated:
+                raise WorkerRefusedError(
+                    f"Built-in worker {card.name} runs {card.version}, and the server runs "
+                    f"{RELEASE}. If its replacement does too, restart the server."
+                )
             identity = self.trust.identity if self.trust else None
             if card.uplink:
                 link = await Link.over(self.uplinks.devices.get(card.address))
             else:
                 link = await Link.connect(card, identity, heartbeat_timeout_s=self._silent_after_s)
+            link.is_outdated = link.card.is_outdated
             if self.screen is not None and not await self.screen(link):
                 return
             self._unreachable.reach(card)
+            if link.is_outdated:
+                self.outdated[card.address] = link
+                self.post(Outdated(link.card, tuple(link.hosted)))
+                attempted.set()
+                await self._monitor_outdated(link)
+                return
             self.links[card.address] = link
             self.uplinks.note_link(link.card)
             self.on_link(card.address, link)
-            hosted = tuple(map(with_faults, link.hosted))
+            hosted = tuple(link.hosted)
             modules = modules_of(link, link.packages)
             self.post(Joined(link.card, hosted, modules, link.at_last_exit, time.monotonic()))
             self._busy_since.pop(card.address, None)
@@ -359,17 +378,34 @@ class Controller:
                 self._on_refused(card, reason)
             await self.post(rejected).wait()
 
+    async def _monitor_outdated(self, link: Link) -> None:
+        """Stay connected to a worker of another release until its link is lost."""
+        card = link.card
+        logger.warning("%s", why_outdated(card.name, card.version))
+
+        def on_push(data: dict[str, Any]) -> None:
+            if data["push"] == "state":  # of a replica that is being stopped
+                self._on_push(card.address, data)
+
+        contact = self.leading.renew_lease(link, partial(keep_in_contact, link))
+        task = asyncio.ensure_future(contact)
+        try:
+            why = await link.run(on_push, silent_after_s=self._silent_after_s)
+        finally:
+            await cancel_and_wait(task, ignore_errors=True)
+        del self.outdated[card.address]
+        self.post(Lost(card.address, why, time.monotonic(), ended=False))
+
     async def _monitor(self, link: Link) -> None:
         """Monitor a worker until its link is lost, then handle the replicas it may still run."""
         card, address, limit_s = link.card, link.card.address, self._busy_limit_s
         self.vitals[address] = Vitals(heard_s=time.monotonic(), packages=link.packages)
         free, hear = partial(self._offline_replicas, address), partial(self._on_vitals, address)
         beat = partial(poll_vitals, link, free, hear, limit_s)
-        tasks = [asyncio.ensure_future(self.leading.renew_lease(link, beat))]
-        if card.can("backlogs"):
-            tasks.append(asyncio.ensure_future(self.backlogs.watch(link, self.leading.held)))
-        if not card.can("faults"):
-            tasks.append(asyncio.ensure_future(watch_legacy(link, self, self._store)))
+        tasks = [
+            asyncio.ensure_future(self.leading.renew_lease(link, beat)),
+            asyncio.ensure_future(self.backlogs.watch(link, self.leading.held)),
+        ]
         is_local = card.embedded or is_loopback(card.host)
         activity = ActivityReader(card.pid, link.activity if is_local else None)
 
@@ -394,7 +430,7 @@ class Controller:
         self.on_link(address, None)
         self._on_lost(card)
         code = await self._exit_code(card) if card.embedded else None
-        has_stopped = link.has_shut_down and (bool(card.uplink) or card.can(RESTART))
+        has_stopped = link.has_shut_down and (bool(card.uplink) or RESTART in card.capabilities)
         ended = code is not None or has_stopped or await has_exited(card)
         cause, lost_at = _cause(link, code), time.monotonic()
         if link.has_shut_down and not card.embedded:  # an embedded one has an exit code
@@ -574,7 +610,9 @@ async def has_exited(card: WorkerCard) -> bool:
     if not is_loopback(card.host):
         return is_port_closed
     # Its process ID may belong to its successor after a restart, or to another program.
-    if is_port_closed and (card.can(RESTART) or not await asyncio.to_thread(_is_worker, card.pid)):
+    if is_port_closed and (
+        RESTART in card.capabilities or not await asyncio.to_thread(_is_worker, card.pid)
+    ):
         return True
     return await asyncio.to_thread(_exits_soon, card.pid)
 

@@ -99,7 +99,7 @@ async def _save(controller: Controller, copy: Copy) -> list[StateKey]:
         async with asyncio.timeout(START_LIMIT_S):
             while copy.phase in ("starting", "updating"):  # noqa: ASYNC110 - there is no event to wait for
                 await asyncio.sleep(0.05)
-    keys = None  # also the answer of an older worker
+    keys = None
     if link := controller.links.get(copy.address):
         with contextlib.suppress(VgdError, TimeoutError):  # its last saved state decides then
             keys = await asyncio.wait_for(link.request("save", name=copy.id), SAVE_LIMIT_S)

@@ -147,7 +147,7 @@ class Leadership:
             except VgdError as error:
                 logger.warning("%s rejected this leader: %s", link.card.name, error)
         if self.cluster_id:
-            with contextlib.suppress(VgdError):  # it is lost, or from before the mesh
+            with contextlib.suppress(VgdError):  # it is lost
                 await link.request("cluster", cluster=self.cluster_id)
         await beat()
 

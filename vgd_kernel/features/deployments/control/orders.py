@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import logging
+import sys
 from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, Protocol
 
@@ -10,7 +11,6 @@ from vgd_kernel.features.deployments.bundle_manager import BundleManager
 from vgd_kernel.features.deployments.condition import faults_of
 from vgd_kernel.features.deployments.control.backlogs import BacklogTracker
 from vgd_kernel.features.deployments.control.journals import Journals
-from vgd_kernel.features.deployments.control.legacy_faults import with_faults
 from vgd_kernel.features.deployments.control.placement_events import (
     Building,
     ClusterEvent,
@@ -26,14 +26,13 @@ from vgd_kernel.features.deployments.control.placement_events import (
 )
 from vgd_kernel.features.deployments.control.placement_state import PlacementMachine
 from vgd_kernel.features.deployments.control.wiring_publisher import WiringPublisher
-from vgd_kernel.features.deployments.folders import problems_of_old_worker
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.packages import bring_packages
 from vgd_kernel.features.deployments.partitions import Crossing
 from vgd_kernel.features.deployments.replicas import deployment_of, partition_of
 from vgd_kernel.features.deployments.state_sync import StateWriter, split_state, to_rows
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
-from vgd_kernel.features.deployments.worker_requirements import named_for
+from vgd_kernel.features.deployments.worker_requirements import with_qualified_types
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import Registry as NodeTypes
@@ -68,6 +67,7 @@ class ControllerApi(Protocol):
 
     machine: PlacementMachine
     links: dict[str, Link]
+    outdated: dict[str, Link]
     backlogs: BacklogTracker
     bundling: BundleManager
     give: Callable[[Iterable[Entry]], list[Entry]]
@@ -197,9 +197,6 @@ class Orders:
         try:
             flow, crossings, environment, secrets = await self._flow_or_stop(order, revision, link)
             flow, sandbox = await asyncio.to_thread(self._controller.confine, revision, flow)
-            outdated = problems_of_old_worker(revision.origin, link.card)
-            for problem in outdated:
-                journal.note(str(problem), level="warn")
             copy = self._controller.machine.copy(order.name)
             brings = bool(copy and copy.part and copy.part.placement.bring_packages)
             preparers = [
@@ -227,7 +224,7 @@ class Orders:
                 name=order.name,
                 epoch=order.epoch,
                 revision=order.revision,
-                flow=named_for(link.card, flow),
+                flow=with_qualified_types(flow),
                 wiring=self._wirer.at_start(order.name, crossings),
                 environment=environment,
                 concealed=list(revision.devices.secrets.get(copy.device if copy else "", ())),
@@ -249,8 +246,8 @@ class Orders:
             if not link.is_lost:  # otherwise the machine restarts it, as it may not be the cause
                 self._controller.post(Refused(order.name, order.epoch, str(error)))
         else:
-            problems = (*response["problems"], *(problem.to_json() for problem in outdated))
-            faults = faults_of(with_faults(response))
+            problems = tuple(response["problems"])
+            faults = faults_of(response)
             if response["refused"]:
                 running, why = int(response["revision"]), str(response["refused"])
                 event = UpdateFailed(order.name, order.epoch, running, why, problems, faults)
@@ -310,6 +307,12 @@ class Orders:
             await self._request(link, "stop", name=order.name, epoch=order.epoch)
             # its backlog precedes its successor's messages
             await self._controller.backlogs.sync(link)
+        elif (link := self._controller.outdated.get(order.address)) is not None:
+            # get the state that it has gathered without a server, but none of its records
+            await self._request(
+                link, "follow", name=order.name, after=sys.maxsize, state_version=-1
+            )
+            await self._request(link, "stop", name=order.name, epoch=order.epoch)
 
     async def _request(self, link: Link, op: str, **fields: Any) -> None:
         try:

@@ -108,6 +108,14 @@ class Joined:
 
 
 @dataclass(frozen=True, slots=True)
+class Outdated:
+    """A link to a worker of another release is open; ``hosted`` is as in `Joined`."""
+
+    card: WorkerCard
+    hosted: tuple[Mapping[str, Any], ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
 class Rejected:
     """A worker is present, but the server cannot use it.
 
@@ -291,6 +299,7 @@ ClusterEvent = (
     | Retire
     | Settled
     | Joined
+    | Outdated
     | Rejected
     | Lost
     | Busy

@@ -38,7 +38,7 @@ is known to have exited, or until a user stops and starts the deployment.
 
 That is the rule ``once``; a placement may choose another (`deployments.control.offline_policy`). A
 pinned replica stays missing until its worker returns, at any address. The instances of a group are
-always pinned.
+always pinned. For workers of another release, see `deployments.control.outdated_workers`.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -49,6 +49,7 @@ from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.deployments.condition import faults_of
 from vgd_kernel.features.deployments.control.crash_isolation import MEMORY_S, Diagnosis, Suspects
 from vgd_kernel.features.deployments.control.offline_policy import OfflinePolicy, why_pinned
+from vgd_kernel.features.deployments.control.outdated_workers import OutdatedWorkers
 from vgd_kernel.features.deployments.control.placement_events import (
     NEVER_SEEN,
     Building,
@@ -63,6 +64,7 @@ from vgd_kernel.features.deployments.control.placement_events import (
     Load,
     Lost,
     Move,
+    Outdated,
     Overdue,
     Place,
     Prepared,
@@ -129,6 +131,7 @@ class PlacementMachine:
 
     Attributes:
         workers: Workers with an open link, by address.
+        outdated: Workers of other releases, which are not among those.
         rejected: Workers that are present but unusable, by name.
         busy: Why running workers are not responding, by address.
         why_offline: Given labels that no connected worker has, names a device that has them.
@@ -141,6 +144,7 @@ class PlacementMachine:
         self._overdue_at = 0  # that count when the last wait for one ended
         self.items: dict[str, ReplicaSet] = {}
         self.workers: dict[str, WorkerCard] = {}
+        self.outdated = OutdatedWorkers(self.copy)
         self.draining: set[str] = set()
         self.rejected: dict[str, Rejected] = {}
         self._modules: dict[str, frozenset[str]] = {}
@@ -184,7 +188,7 @@ class PlacementMachine:
                 continue
             elif card is None:
                 if self._settled:
-                    copy.phase, copy.reason = "missing", OFFLINE
+                    copy.phase, copy.reason = "missing", self.outdated.why(copy.device) or OFFLINE
             elif not copy.address or item.is_outdated(copy):
                 yield from self._start_instance(item, copy, card, kind)
             if (copy.phase, copy.reason) != before:
@@ -409,7 +413,9 @@ class PlacementMachine:
 
     def _wait(self, item: ReplicaSet, copy: Copy, reason: str) -> Iterator[Effect]:
         labels = copy.part.placement.labels if copy.part else {}
-        if labels and not any(card.matches(labels) for card in self.workers.values()):
+        if upgrade := self.outdated.why_unused(labels):
+            reason = f"{reason}. {upgrade}"
+        elif labels and not any(card.matches(labels) for card in self.workers.values()):
             reason = self.why_offline(labels) or reason
         reason += why_refused(copy, self.rejected)
         if (copy.phase, copy.reason) != ("waiting", reason):
@@ -484,7 +490,8 @@ class PlacementMachine:
         ]
 
     def handle(self, event: ClusterEvent) -> list[Effect]:
-        return [self._with_offline_behavior(effect) for effect in self._handle(event)]
+        effects = [self._with_offline_behavior(effect) for effect in self._handle(event)]
+        return [*self.outdated.hold(), *effects]
 
     def when_alone(self, copy: Copy) -> WhenAlone:
         """Return a replica's offline behavior."""
@@ -534,18 +541,20 @@ class PlacementMachine:
                 return self._expire(event)
             case Resend(name):
                 return self._resend(name)
-            case Joined() | Relabeled() | Rejected() | Lost() | Busy() | Drain():
+            case Joined() | Outdated() | Relabeled() | Rejected() | Lost() | Busy() | Drain():
                 return self._handle_worker_event(event)
             case _:
                 return self._handle_replica_event(event)
 
     def _handle_worker_event(
-        self, event: Joined | Relabeled | Rejected | Lost | Busy | Drain
+        self, event: Joined | Outdated | Relabeled | Rejected | Lost | Busy | Drain
     ) -> list[Effect]:
         """Handle a change in a worker's membership or availability."""
         match event:
             case Joined():
                 return self._join(event)
+            case Outdated():
+                return self._join_outdated(event)
             case Relabeled(card):
                 return self._relabel(card)
             case Rejected(card, why):
@@ -647,12 +656,40 @@ class PlacementMachine:
         freed = any(isinstance(effect, StopOn) for effect in effects)
         return [*effects, *(self._use_freed() if freed or self._short_of_resources else ())]
 
+    def _leave_former(self, card: WorkerCard) -> Iterator[Effect]:
+        """Forget a worker's previous process, if it restarted before its exit was noticed."""
+        former = self._pinning.last_card(card.home)
+        if former and former.address != card.address:
+            self.outdated.remove(former.address)
+            if self.workers.get(former.address) == former:
+                yield from self._leave(former.address)
+
+    def _join_outdated(self, event: Outdated) -> list[Effect]:
+        card = event.card
+        effects = [*self._leave_former(card), *self.outdated.add(event), *self.outdated.hold()]
+        self.rejected.pop(card.name, None)
+        self._pinning.record_card(card)
+        for hosted in event.hosted:
+            if (copy := self.copy(hosted["name"])) is not None and copy.phase == "missing":
+                self._pinning.adopt(copy, card, hosted.get("when_alone"))
+        for copy in (copy for item in self.items.values() for copy in item.planned):
+            if copy.phase == "missing" and self._pinning.is_home(copy, card):
+                copy.reason = self.outdated.why(card.name)
+        return [*effects, *self._sync_device(card.name), *self._place_waiting()]
+
+    def _lose_outdated(self, card: WorkerCard) -> list[Effect]:
+        """Keep waiting for the pinned replicas, whose newest state is on that worker's disk."""
+        effects: list[Effect] = []
+        for copy in self.outdated.remove(card.address):
+            if self.when_alone(copy) == "anywhere":
+                copy.phase = "waiting"
+            copy.reason = why_pinned(card.name)
+            effects.append(Show(deployment_of(copy.id), ""))
+        return [*effects, *self._sync_device(card.name), *self._place_waiting()]
+
     def _join(self, event: Joined) -> list[Effect]:
         card = event.card
-        effects: list[Effect] = []
-        former = self._pinning.last_card(card.home)
-        if former and former.address != card.address and self.workers.get(former.address) == former:
-            effects += self._leave(former.address)  # it restarted before its exit was noticed
+        effects = list(self._leave_former(card))
         is_new = card.address not in self.workers
         if not is_new and self.workers[card.address].name != card.name:
             effects += self._leave(card.address)
@@ -748,6 +785,8 @@ class PlacementMachine:
     def _on_lost(self, event: Lost) -> list[Effect]:
         self.draining.discard(event.address)
         self.busy.pop(event.address, None)
+        if (outdated := self.outdated.cards.get(event.address)) is not None:
+            return self._lose_outdated(outdated)
         if event.address not in self.workers:
             return []
         card, copies = self._drop_worker(event.address)
@@ -836,7 +875,8 @@ class PlacementMachine:
                 continue
             self._pinning.adopt(copy, card)
             if self._pinning.awaits_home(copy, ended=True):
-                copy.missed, copy.reason = ("", 0.0), why_pinned(card.name)
+                copy.missed = "", 0.0
+                copy.reason = self.outdated.why(card.name) or why_pinned(card.name)
             elif id in away and self.when_alone(copy) != "anywhere":
                 copy.missed = card.address, NEVER_SEEN
                 copy.reason = self.busy.get(card.address) or why_missing(card.name, self.rejected)

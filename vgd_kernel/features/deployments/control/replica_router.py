@@ -71,11 +71,6 @@ class ReplicaRouter:
         copy, link = copies[next(self._turn) % len(copies)]
         return str(await link.request("send", name=copy, node=node, msg=msg))
 
-    def workers_without(self, capability: str, name: str, node: str) -> list[str]:
-        """Return the names of the workers that run a node and lack a capability."""
-        cards = (link.card for link in self._running(name, node).values())
-        return sorted({card.name for card in cards if not card.can(capability)})
-
     async def ask(self, name: str, question: str, args: Mapping[str, Any]) -> Any:
         """Query a deployment. The ``node`` or ``ref`` argument selects the replica.
 
@@ -327,8 +322,7 @@ def _sum_metrics(nodes: list[Json]) -> Json:
     """Return the metrics of a node (`vgd_kernel.engine.measurement.metrics`) over its replicas."""
     if len(nodes) == 1:
         return nodes[0]
-    known = _MAX_METRICS & {key for node in nodes for key in node}  # older workers send fewer
-    longest = {key: max(node.get(key, 0) for node in nodes) for key in known}
+    longest = {key: max(node.get(key, 0) for node in nodes) for key in _MAX_METRICS}
     keys = {key for node in nodes for key in node} - _MAX_METRICS - _PORTS
     summed = {key: sum(node.get(key, 0) for node in nodes) for key in keys}
     ports = [

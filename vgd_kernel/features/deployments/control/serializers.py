@@ -13,6 +13,7 @@ from vgd_kernel.features.deployments.planner import NAMED_WORKERS
 from vgd_kernel.features.deployments.replicas import Copy, Phase, ReplicaSet, partition_of
 from vgd_kernel.features.deployments.vitals import Vitals
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.cluster.handshake import why_outdated
 from vgd_kernel.services.outboxes import Waiting
 from vgd_kernel.toolkit.python.environment import BUILDING
 from vgd_kernel.toolkit.telemetry.faults import Fault
@@ -178,6 +179,23 @@ def describe_worker(card: WorkerCard, machine: PlacementMachine, vitals: Vitals)
         "busy": machine.busy.get(card.address, ""),
         "deployments": sorted(copy.id for copy in machine.copies_on(card.address)),
     }
+
+
+def describe_outdated(machine: PlacementMachine) -> list[Json]:
+    """Return the workers of other releases, by name."""
+    return [
+        {
+            "name": card.name,
+            "address": card.address,
+            "labels": dict(card.labels),
+            "version": card.version,
+            "pid": card.pid,
+            "connection": card.connection,
+            "deployments": machine.outdated.replicas_on(card.address),
+            "reason": why_outdated(card.name, card.version),
+        }
+        for card in sorted(machine.outdated.cards.values(), key=lambda card: card.name)
+    ]
 
 
 def state_frame(status: Json) -> Json:

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from vgd_kernel.services.cluster.card import DIALS_OUT, WorkerCard
+from vgd_kernel.services.cluster.card import WorkerCard
 
 REPORT_AFTER_S = 5.0
 """A worker that is starting, or is about to dial out, is not reported."""
@@ -49,12 +49,8 @@ class UnreachableWorkers:
         if not is_due or self._reached.get(card.name) == card.token:
             return ""
         self._reported.add(card.token)
-        remedy = (
-            "Start it with --dial-out, or fix its ports with --port and open them in its firewall."
-            if card.can(DIALS_OUT)
-            else "Upgrade it so that it dials out, or open its firewall to the server."
-        )
         return (
             f"Worker {card.name} has joined, but the server cannot connect to it at "
-            f"{card.address}. {remedy}"
+            f"{card.address}. Start it with --dial-out, or fix its ports with --port and open them "
+            "in its firewall."
         )

@@ -22,7 +22,7 @@ from vgd_kernel.features.deployments.mesh.roster import id_of
 from vgd_kernel.features.deployments.uplink.heartbeat_intervals import PACES, STANDARD
 from vgd_kernel.features.deployments.uplink.multiplexer import LINK, NOTICE, WIRES, Multiplexer
 from vgd_kernel.model.errors import PeerError, VgdError
-from vgd_kernel.services.cluster.card import DIALS_OUT, WorkerCard
+from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.mesh_config import split_address
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.tasks import TaskSet, awake_timeout
@@ -215,7 +215,7 @@ class Uplinks:
         if link.device is not None:
             return MeshStream(*link.device.multiplexer.open(WIRES))
         card = link.card
-        if card.wires_key not in self._relays and card.can(DIALS_OUT):
+        if card.wires_key not in self._relays:
             with contextlib.suppress(VgdError, TimeoutError):  # its own port will do then
                 async with awake_timeout(2 * PROBE_LIMIT_S):
                     await link.request("relay")

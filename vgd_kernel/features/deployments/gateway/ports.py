@@ -141,16 +141,13 @@ class Ports:
             except OSError as error:
                 logger.warning("Cannot write %s, so URLs may change: %s", self._file, error)
 
-    def update(
-        self, routes: Routes, *, is_needed: bool, front: int, has_old_worker: bool, is_ceded: bool
-    ) -> None:
+    def update(self, routes: Routes, *, is_needed: bool, front: int, is_ceded: bool) -> None:
         """Open or close listeners.
 
         Args:
             routes: What they serve.
             is_needed: A deployment has routes. Otherwise ``http_port`` is left to runs.
             front: The port of the ``vgd serve`` that forwards requests here; 0 without one.
-            has_old_worker: A worker of release 0.2.0 on this machine may hold ``http_port``.
             is_ceded: ``http_port`` is left to a worker that listens on other addresses.
         """
         self.failure, self.holder = "", None
@@ -158,7 +155,7 @@ class Ports:
             self._close(self._main)
             self._main = None
         elif self._main is None and self.wants_main:
-            self._open_main(routes, is_ours=has_old_worker)
+            self._open_main(routes)
         is_handed_over = self.holder is not None and self.holder.role == "standby"
         is_homeless = is_needed and not front and self._main is None
         if self._own is None and is_homeless and not (is_handed_over and self.wants_main):
@@ -171,14 +168,14 @@ class Ports:
         self._close(self._own)
         self._main = self._own = None
 
-    def _open_main(self, routes: Routes, *, is_ours: bool) -> None:
+    def _open_main(self, routes: Routes) -> None:
         try:
             self._main = self._listen(self.settings.http_port, routes)
         except FlowError as error:
             self.failure, self.holder = error.seen, self._holders.of(self.settings.http_port)
         if not self.is_configured and self.state.uses_default_port is None:
             is_run = self.holder is not None and self.holder.role == "run"
-            self.state.uses_default_port = self._main is not None or is_run or is_ours
+            self.state.uses_default_port = self._main is not None or is_run
 
     def _open_own(self, routes: Routes, *, may_move: bool) -> None:
         ports = [self.state.own_port] if self.state.own_port else []

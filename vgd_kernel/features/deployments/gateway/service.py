@@ -29,7 +29,6 @@ from vgd_kernel.features.deployments.gateway.route_table import (
     qualified_prefix,
 )
 from vgd_kernel.features.deployments.replicas import Copy, deployment_of
-from vgd_kernel.services.cluster.card import HTTP_TUNNEL
 from vgd_kernel.services.network.asgi import Routes
 from vgd_kernel.services.network.http_server import configure_routes, root_of
 from vgd_kernel.services.network.responses import Receive, Send
@@ -229,7 +228,7 @@ class Gateway:
     def _on_link(self, address: str, link: Link | None) -> None:
         if (worker := self._workers.pop(address, None)) is not None:
             worker.tunnel.close()
-        if link is not None and link.card.can(HTTP_TUNNEL):
+        if link is not None:
             worker = self._workers[address] = _Worker(link)
         if link is not None and worker is not None and self._ports and not worker.is_here:
             self._notify(worker, self._ports)  # ahead of its first order
@@ -343,10 +342,6 @@ class Gateway:
         worker = self._workers.get(copy.address)
         return worker.claims.get(copy.id, []) if worker is not None else []
 
-    def _old_worker_of(self, name: str) -> Link | None:
-        links = (self._controller.links.get(copy.address) for copy in self._copies(name))
-        return next((link for link in links if link and not link.card.can(HTTP_TUNNEL)), None)
-
     def _rows_of(self, name: str) -> list[Row]:
         """Return the declared routes, corrected by what the workers report."""
         copies, declared = self._copies(name), {r.claim: r for r in self._declared[name]}
@@ -432,27 +427,10 @@ class Gateway:
                 self.on_change(name)
 
     def _update_ports(self, ports: Ports) -> None:
-        links = self._controller.links.values()
-        has_old_worker = any(
-            not e.card.can(HTTP_TUNNEL) and is_loopback(e.card.host) for e in links
-        )
-
-        # An older worker on this machine needs the port for itself. At the first start after an
-        # upgrade it may have it already, before it is linked.
-        is_upgrade = ports.state.is_inherited and ports.state.uses_default_port is None
-        waits_for_placement = has_old_worker or (is_upgrade and not ports.is_configured)
-
-        def needs_port(name: str) -> bool:
-            if self._old_worker_of(name) is not None:
-                return False
-            return not waits_for_placement or any(copy.address for copy in self._copies(name))
-
-        names = {row.deployment for row in self._table.rows if row.is_wanted}
         ports.update(
             self._routes,
-            is_needed=any(map(needs_port, names)),
+            is_needed=any(row.is_wanted for row in self._table.rows),
             front=self._front.holder.port if self._front else 0,
-            has_old_worker=has_old_worker,
             is_ceded=self._is_main_ceded(ports),
         )
 
@@ -468,7 +446,7 @@ class Gateway:
 
     def base_of(self, name: str) -> str:
         """Return a deployment's base URL; empty if the gateway cannot serve it."""
-        if not self.origin or self._old_worker_of(name) is not None:
+        if not self.origin:
             return ""
         return self.origin + qualified_prefix(name)
 
@@ -477,9 +455,6 @@ class Gateway:
         rows = [r for r in self._table.rows if r.deployment == name and r.is_wanted]
         rows = [row for row in rows if row.route.kind not in ("", QUESTIONS_SOCKET)]
         if not rows:
-            return addresses
-        if (old := self._old_worker_of(name)) is not None:
-            addresses.note(_too_old(old))
             return addresses
         public = self._ports.settings.http_public_url.rstrip("/") if self._ports else ""
         origin = self.origin and (public or self.origin)
@@ -570,8 +545,6 @@ class Gateway:
                 if (worker := self._workers.get(copy.address)) is not None:
                     with contextlib.suppress(UnreachableError):
                         return await worker.tunnel.forward(copy.id, scope, receive, send)
-            if (old := self._old_worker_of(name)) is not None:
-                return await refuse(scope, send, 502, _too_old(old))
             is_coming = any(copy.phase not in ("failed", "stopped") for copy in self._copies(name))
             if not is_coming or loop.time() >= deadline or not self._table.find(scope, name):
                 return await refuse(scope, send, 503, f'The deployment "{name}" is not running.')
@@ -610,10 +583,3 @@ def _url_of(route: Route, base: str, root: str) -> dict[str, str]:
     if route.kind in PAGE_TYPES or has_questions:
         address["path"] = path
     return address
-
-
-def _too_old(link: Link) -> str:
-    return (
-        f"Worker {link.card.name} runs an older release, so its routes are served only on its own "
-        "HTTP port (1880 by default). Upgrade the worker to reach them at the server's address."
-    )

@@ -25,7 +25,7 @@ from vgd_kernel.features.deployments.mesh.listener import Listener
 from vgd_kernel.features.deployments.mesh.paths import DIAL_LIMIT_S, Paths, RelayDetour
 from vgd_kernel.features.deployments.mesh.roster import GossipKey, Greeting, Member, Roster, id_of
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.services.cluster.card import PROTOCOL
+from vgd_kernel.services.cluster.handshake import PROTOCOL
 from vgd_kernel.services.cluster.mesh_config import (
     DEFAULT_PORT,
     MeshSettings,

@@ -61,7 +61,7 @@ class Greeting(msgspec.Struct, frozen=True):
     """A member's description of itself, exchanged with every probe.
 
     Attributes:
-        protocol: See `cluster.card.PROTOCOL`; members with another version are not contacted.
+        protocol: See `cluster.handshake.PROTOCOL`; members with another version are not contacted.
         version: The VisualGridDev version.
         mesh: The name of its mesh; other meshes are ignored.
         life: Changes when the process restarts.

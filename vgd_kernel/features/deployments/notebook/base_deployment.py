@@ -478,7 +478,7 @@ def restored(record: Mapping[str, Any], on_cut: Callable[[str], None]) -> Messag
 
 
 def _table(value: Mapping[str, Any], on_cut: Callable[[int, int], None]) -> Any:
-    """Rebuild a DataFrame from its JSON form, which is all that an older worker sends."""
+    """Rebuild a DataFrame from its JSON form."""
     import pandas as pd
 
     if len(value["data"]) < value["rows"]:

@@ -44,9 +44,6 @@ IN_TRANSIT_S = 3.0
 
 SERVER_ERRORS = "HTTP 5xx"
 
-OLDER_WORKER = "older worker"
-"""Key in the counts of a slice in which a worker did not report statuses and arrivals."""
-
 _CLASSES = ("5xx", "4xx", "3xx")
 _IN_NODE = ":node"
 _MAX_MARKS = 64
@@ -76,7 +73,6 @@ class Behavior(BaseModel):
         unpaired: Messages of the new revision in slices in which the old one had none.
         proven_at_s: When each measure's change was first proven.
         is_in_place: The baseline is the old revision before the rollout.
-        has_older_worker: Statuses and ends cannot be compared.
     """
 
     ends: list[End] = Field(default_factory=list)
@@ -86,13 +82,11 @@ class Behavior(BaseModel):
     unpaired: float = 0.0
     proven_at_s: dict[str, float] = Field(default_factory=dict)
     is_in_place: bool = False
-    has_older_worker: bool = False
 
     @classmethod
     def begin(cls, ends: list[End], past: Sequence[Counts], *, is_in_place: bool) -> Behavior:
         """Create the comparison for a new rollout, from the old revision's last slices."""
         self = cls(ends=ends, is_in_place=is_in_place)
-        past = [counts for counts in past if OLDER_WORKER not in counts]
         for key, source, _ in self._counted():
             share = self.shares[key] = Share()
             slices = [(counts.get("messages", 0), counts.get(source, 0)) for counts in past]
@@ -135,7 +129,6 @@ class Behavior(BaseModel):
         """Add a time slice. Without ``old``, the baseline is the time before the rollout."""
         self.is_in_place = old is None
         old = old or {}
-        self.has_older_worker |= OLDER_WORKER in old or OLDER_WORKER in new
         old_messages, new_messages = old.get("messages", 0), new.get("messages", 0)
         at_s, old_total, new_total = self.marks[-1]
         self.marks.append((at_s + seconds, old_total + old_messages, new_total + new_messages))
@@ -174,14 +167,12 @@ class Behavior(BaseModel):
             is_keyed: The revisions get different keys.
             is_over: The time is up.
         """
-        aspects: dict[Aspect, list[_Result]] = {"latency": list(self._of_latencies())}
-        if not self.has_older_worker:
-            may_wait = "latency" in accepted
-            aspects = {
-                "status": list(self._of_statuses(is_keyed)),
-                "outputs": [self._of_end(end, is_keyed, may_wait) for end in self.ends],
-                **aspects,
-            }
+        may_wait = "latency" in accepted
+        aspects: dict[Aspect, list[_Result]] = {
+            "status": list(self._of_statuses(is_keyed)),
+            "outputs": [self._of_end(end, is_keyed, may_wait) for end in self.ends],
+            "latency": list(self._of_latencies()),
+        }
         threshold = math.log((len(self.shares) + 2 * len(self.latencies)) / ALPHA)
         now_s, before, self.proven_at_s = self.marks[-1][0], self.proven_at_s, {}
         checks = []

@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.features.deployments.canary import is_shift
 from vgd_kernel.features.deployments.control.catalog import DeploymentSpec
 from vgd_kernel.features.deployments.replicas import Copy, is_canary
-from vgd_kernel.features.deployments.rollouts.behavior import OLDER_WORKER
 from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal
 from vgd_kernel.features.deployments.uplink.heartbeat_intervals import METERED
 from vgd_kernel.model.errors import VgdError
@@ -127,7 +126,7 @@ class Readings:
                 answer = dict(
                     await link.poll("ask", name=copy.id, question="run.fitness", args=args)
                 )
-                if ends is not None and "has_arrivals" in answer:
+                if ends is not None:
                     probing = {"ends": ends, "crossed": args["crossed"]}
                     answer["samples"] = await ask(question="run.probe", args=probing)
                 return answer
@@ -181,7 +180,6 @@ class Readings:
                 counts.update(answer["counts"])
             counts.update(answer.get("samples", {}))
             counts["bytes"] += answer["bytes"]
-            counts[OLDER_WORKER] += "has_arrivals" not in answer
         return {key: n for key, n in counts.items() if n or (key == "bytes" and has_memory)}
 
 

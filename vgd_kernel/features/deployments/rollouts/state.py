@@ -45,10 +45,6 @@ MAX_OVERTIME = 5
 NO_KEY_AFTER = 100
 """A canary that got none of this many messages has no key, and needs a larger share to get one."""
 
-OLDER_WORKER_NOTE = (
-    "A worker runs an older version, so HTTP statuses, outputs and waiting times are not compared."
-)
-
 Phase = Literal["starting", "judging", "waiting", "handing over", "updating", "returning", "over"]
 
 Ruling = Literal["judging", "passed", "too little traffic", "accepted", "aborted", "rolled back"]
@@ -261,8 +257,6 @@ class RolloutState(BaseModel):
         if self.behavior is None or observation.new is None:
             return []
         self.behavior.add(observation.old, observation.new, observation.passed_s)
-        if self.behavior.has_older_worker and OLDER_WORKER_NOTE not in self.note:
-            self.note = f"{self.note} {OLDER_WORKER_NOTE}".strip()
         return self.behavior.checks(self.plan.accept, is_keyed=is_keyed, is_over=is_over)
 
     def _has_earned_more(self, behavior: Sequence[Check]) -> bool:

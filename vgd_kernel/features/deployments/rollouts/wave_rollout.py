@@ -18,7 +18,7 @@ from vgd_kernel.features.deployments.group_status import (
 )
 from vgd_kernel.features.deployments.partitions import Cut, cut
 from vgd_kernel.features.deployments.replicas import Copy, Device, ReplicaSet, Staging
-from vgd_kernel.features.deployments.rollouts.behavior import OLDER_WORKER, Behavior
+from vgd_kernel.features.deployments.rollouts.behavior import Behavior
 from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal
 from vgd_kernel.features.deployments.rollouts.judge import MIN_EVENTS, Check, Trial
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan, span_text
@@ -172,7 +172,6 @@ class WaveRollout(RolloutState):
             if item.copies[id].device in wave:
                 latest.update({key: max(0, n - last.get(key, 0)) for key, n in counts.items()})
                 latest.update(answer.get("samples", {}))
-                latest[OLDER_WORKER] += "has_arrivals" not in answer
             self.after[id] = counts | ({"bytes": answer["bytes"]} if answer["bytes"] else {})
             trial.failures |= {node: text for node, text in answer["failures"].items() if text}
         excluded: set[str] = set()

@@ -214,7 +214,7 @@ class _Dialed(_Carrier):
 
     def connection_lost(self, exc: Exception | None) -> None:
         if not self.opened.done():
-            closed = ConnectionResetError("it closed the connection, as an older server does")
+            closed = ConnectionResetError("it closed the connection")
             self.opened.set_exception(self._error or closed)
         super().connection_lost(exc)
 

@@ -46,7 +46,7 @@ class Open(Frame, frozen=True, tag=1):
 class Data(Frame, frozen=True, tag=2):
     """Messages ``first`` to ``first + count - 1``; their parcels follow.
 
-    ``settled`` is the last message that the sender has forgotten; release 0.2.0 leaves it out.
+    ``settled`` is the last message that the sender has forgotten.
     """
 
     first: int

@@ -36,7 +36,7 @@ class Label:
         index: The lane's index in the wire.
         epoch: The replica's epoch when it started the log; its logs are delivered in this order.
         about: The data that a server needs to find the receiver. Its ``created`` distinguishes
-            deployments that have had the same name; servers of release 0.2.0 leave it out.
+            deployments that have had the same name.
     """
 
     channel: str

@@ -44,7 +44,7 @@ from vgd_kernel.features.deployments.wires.wire import Wire
 from vgd_kernel.model.context import Send
 from vgd_kernel.model.document.forks import on_branch
 from vgd_kernel.model.errors import FlowError, MessageError
-from vgd_kernel.model.message import COPY_ID, SENDER, Message, clone
+from vgd_kernel.model.message import SENDER, Message, clone
 from vgd_kernel.services.message_serialization import Incomplete
 from vgd_kernel.toolkit.distribution.wires import OnError, PoisonError, Wires
 from vgd_kernel.toolkit.net.mqtt import MqttConnector
@@ -385,10 +385,6 @@ class RunWires:
         signed = {id for id, plan in plans.items() if plan and plan.traits.knows_remote_senders}
         self._reject_undeliverable(messages, crossing, running)
         forks = next((plan.forks for plan in plans.values() if plan), None)
-        if forks and crossing.source in forks.inside:
-            # An older worker gives its copies no IDs, so their branch begins on this wire.
-            branch = f"{crossing.source}:{crossing.port}"
-            messages = [msg if COPY_ID in msg else on_branch(msg, branch) for msg in messages]
         if len(running) == 1 and not signed and not forks:
             self._run.send_all(running[0], messages)
             return

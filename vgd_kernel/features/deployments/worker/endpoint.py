@@ -172,7 +172,7 @@ class Endpoint:
         self._on_shutdown()
 
     def announce_shutdown(self) -> None:
-        """Notify the servers of a clean shutdown; older ones ignore it."""
+        """Notify the servers of a clean shutdown."""
         for channel in self._channels:
             channel.write({"shutdown": True})
 
@@ -352,10 +352,7 @@ class Endpoint:
             case str(other) if other in self.operations:
                 return await self.operations[other](request)
             case other:
-                raise VgdError(
-                    f"Unknown operation {other!r}. The server and the worker run different "
-                    "versions."
-                )
+                raise VgdError(f"Unknown operation {other!r}.")
 
     async def _start_flow(self, channel: Channel, name: str, request: dict[str, Any]) -> Json:
         """Start or update a flow, and send its records and state to the server from now on."""
@@ -406,8 +403,6 @@ class Endpoint:
     def _measure(self, known: int | None) -> Json:
         """Return the metrics. The replicas' ``ages`` are separate, because they always change."""
         reading = read_worker(self._host, is_for_server=True)
-        if known is None:  # an older server
-            return reading
         copies = {id: dict(run) for id, run in reading["copies"].items()}
         ages = {id: run.pop("counted_s") for id, run in copies.items()}
         return self._readings.encode(reading | {"copies": copies, "ages": ages}, known)

@@ -41,7 +41,7 @@ WELCOME_LIMIT_S = 30.0
 """Time for the server's answer, which includes its attempt to reach the worker."""
 
 DECISION_LIMIT_S = 5.0
-"""Without an answer by then, the worker joins Dask meanwhile, as it does with an older server."""
+"""Without an answer by then, the worker joins Dask meanwhile."""
 
 SCHEDULER_LIMIT_S = 2.0
 

@@ -19,7 +19,6 @@ import weakref
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from dataclasses import replace
 from functools import partial
-from importlib.metadata import version
 from pathlib import Path
 from typing import Any
 
@@ -48,7 +47,8 @@ from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.services import HeavyWork
 from vgd_kernel.services.cluster.account_guard import AccountGuard
 from vgd_kernel.services.cluster.addresses import route_to
-from vgd_kernel.services.cluster.card import CAPABILITIES, PROTOCOL, RESTART, WorkerCard
+from vgd_kernel.services.cluster.card import RESTART, WorkerCard
+from vgd_kernel.services.cluster.handshake import PROTOCOL, RELEASE
 from vgd_kernel.services.cluster.mesh_config import MeshSettings, own_address
 from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.services.security.curve import CurveKeys, to_z85
@@ -329,7 +329,7 @@ async def _listening(
         labels=dict(options.labels),
         reserved=options.reserved,
         resources=dict(options.resources),
-        version=version("visualgriddev"),
+        version=RELEASE,
         pid=os.getpid(),
         embedded=options.embedded,
         secure=identity is not None,
@@ -337,7 +337,6 @@ async def _listening(
         wires_key=host.exchange.public_key.decode(),
         protocol=PROTOCOL,
         home="" if home is None else home.folder.name,
-        capabilities=CAPABILITIES,
     )
     endpoint = Endpoint(
         host,

@@ -72,16 +72,11 @@ class TableRelay:
         self._on_devices: set[str] = set()
         self._progress: Json = {}
         self._read_s = -math.inf
-        self._has_unknown_holders = False
 
     def problems(self, worker: str, names: Collection[str]) -> list[str]:
         """Return the problems that prevent these tables of a worker from converging."""
         partner = self._partners.get(worker)
         return partner.problems if partner and any(n in partner.unmerged for n in names) else []
-
-    def expect_unknown_holders(self) -> None:
-        """Relay all device tables, because an older worker may need any of them from the mesh."""
-        self._has_unknown_holders = True
 
     async def hear(self, worker: str, progress: Json, request: Request, *, is_device: bool) -> None:
         """Exchange rows with a worker if its `sync.progress` or the server's has changed."""
@@ -119,7 +114,7 @@ class TableRelay:
             return False
         if name in local:
             return bool(local[name][0] != file)  # the built-in workers use this very file
-        return len(self._holders[name]) > 1 or self._has_unknown_holders
+        return len(self._holders[name]) > 1
 
     async def _own_progress(self) -> Json:
         if time.monotonic() - self._read_s >= sync.ROUND_S:

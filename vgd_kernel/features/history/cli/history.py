@@ -96,7 +96,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 def _print_changed_rows(nodes: list[Json]) -> None:
     for node in nodes:
-        if node.get("note"):  # a server of an earlier release sends neither
+        if node.get("note"):
             say(f'\n"{node["name"]}": {node["note"]}')
         elif node.get("summary"):
             say(f'\n"{node["name"]}": {node["summary"]}')

@@ -3,18 +3,8 @@
 from dataclasses import dataclass, field
 from typing import Any
 
-CAPABILITY = "job-runs"
-"""Marks a worker with typed due times, the grace period and output limits, which also fails a flow
-with left-out nodes."""
-
 BUNDLE_PATH = "bundle path"
 """Among the variables for a worker's runner: the environment that the worker has built."""
-
-RETRY_CAPABILITY = "job-retries"
-"""Marks a worker that can retry from a node; others would rerun the whole flow."""
-
-PANDAS_CAPABILITY = "job-pandas"
-"""Marks a worker that records a notebook's pandas steps; others would ignore the option."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,12 +19,11 @@ class Order:
         kernel: Name of the kernel that runs a notebook; empty for the notebook's own.
         environment: Variables of the run that a worker cannot know: the server, the due time.
         traceparent: The trace that it belongs to, if any.
-        runs_text: Run ``text`` even if the worker sees the target. Older servers omit it.
-        retry_files: The watermarks and the files for a retry from a node, by relative path. Older
-            servers omit it.
-        bundle: The hash of the flow's Python environment, if any. Older servers omit it.
+        runs_text: Run ``text`` even if the worker sees the target.
+        retry_files: The watermarks and the files for a retry from a node, by relative path.
+        bundle: The hash of the flow's Python environment, if any.
         blobs: Files of that environment.
-        appends: The run's log of appends. Older servers omit it.
+        appends: The run's log of appends.
     """
 
     run: str
@@ -61,14 +50,12 @@ class Delivery:
         results: What was recorded.
         error: Why it failed, empty when it did not.
         files: What it left in its folder, by path in it; empty where the server sees that folder.
-        is_current: True; a worker without `CAPABILITY` sends a delivery that lacks the attribute.
         missing: Hashes of the files that the worker needs before it can run the order.
     """
 
     results: dict[str, Any] = field(default_factory=dict)
     error: str = ""
     files: dict[str, bytes] = field(default_factory=dict)
-    is_current: bool = True
     missing: list[str] = field(default_factory=list)
 
 

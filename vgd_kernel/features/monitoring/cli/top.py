@@ -135,7 +135,7 @@ def _in_order(overview: Mapping[str, Any], sort: str) -> list[dict[str, Any]]:
 
 
 def _label(flow: Mapping[str, Any]) -> str:
-    return str(flow.get("label", flow["health"]))  # a server of release 0.2.0 has no labels
+    return str(flow["label"])
 
 
 def _cells(flow: Mapping[str, Any]) -> tuple[str, ...]:

@@ -20,6 +20,7 @@ HELP = "upgrade devices in waves, with automatic rollback"
 PERMISSION = "servers:change"
 
 EPILOG = """\
+- The version must be the server's, so upgrade the server first.
 - The audit log records the version, the wheel's SHA-256 and the devices that you selected.
 - The server also needs its package index for a wheel's missing dependencies.
 - Errors in single messages cause no rollback; a node that has to be skipped does at once.

@@ -16,7 +16,7 @@ export function ClusterView({ store }: { readonly store: ClusterStore }): JSX.El
 }
 
 function Cluster(): JSX.Element {
-  const { known, lost, problem, scheduler, dashboard, deployments, workers, refused } =
+  const { known, lost, problem, scheduler, dashboard, deployments, workers, outdated, refused } =
     useCluster();
   return (
     <div className="vgd-side" data-lost={lost !== ''} data-testid="cluster">
@@ -30,14 +30,14 @@ function Cluster(): JSX.Element {
           </Section>
           <Section
             title="Workers"
-            count={workers.length + refused.length}
+            count={workers.length + outdated.length + refused.length}
             empty={<NoWorkers />}
             tool={dashboard ? <Dashboard path={dashboard} /> : null}
           >
             {workers.map(worker => (
               <WorkerItem key={worker.name} worker={worker} />
             ))}
-            {refused.map(({ name, reason }) => (
+            {[...outdated, ...refused].map(({ name, reason }) => (
               <li key={name} className="vgd-side-item" data-state="refused">
                 <span className="vgd-side-name">{name}</span>
                 <p className="vgd-side-reason">{reason}</p>

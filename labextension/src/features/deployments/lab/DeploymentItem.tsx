@@ -27,7 +27,7 @@ export function DeploymentItem({ deployment }: { readonly deployment: Deployment
   const sharePage = useSharePage(store, 'deployment', name, permissions);
   const { sandbox } = deployment;
   const unhealthy = health?.state === 'unhealthy' ? `Unhealthy: ${health.text}.` : '';
-  // the overview's reason is that of `vgd top`; an older server sends none
+  // the overview's reason is that of `vgd top`
   const reason = deployment.overview?.reason ?? (deployment.reason || unhealthy);
   const questions = questionsText(deployment);
   const about = [

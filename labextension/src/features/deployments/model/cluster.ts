@@ -23,7 +23,8 @@ export const NO_WORKERS: Workers = {
   dashboard: '',
   problem: '',
   workers: [],
-  refused: []
+  refused: [],
+  outdated: []
 };
 
 export function parseDeployment(item: Rest.Deployment): Deployment {
@@ -34,7 +35,6 @@ export function parseDeployment(item: Rest.Deployment): Deployment {
   };
 }
 
-/** A server of release 0.2.0 sends no condition. */
 function withCondition<Item extends Rest.Deployment | Rest.Partition>(
   item: Item
 ): WithCondition<Item> {

@@ -46,7 +46,14 @@ type Answers = Record<string, unknown>;
 
 const NOBODY: Answers = {
   'GET me': { permissions: ['deployments:read', 'deployments:run', 'deployments:change'] },
-  'GET workers': { scheduler: 'tcp://s:1', dashboard: '', problem: '', refused: [], workers: [] },
+  'GET workers': {
+    scheduler: 'tcp://s:1',
+    dashboard: '',
+    problem: '',
+    outdated: [],
+    refused: [],
+    workers: []
+  },
   'GET deployments': { deployments: [] }
 };
 const BUSY: Answers = {
@@ -55,6 +62,7 @@ const BUSY: Answers = {
     scheduler: 'tcp://s:1',
     dashboard: 'http://s:8787/status',
     problem: '',
+    outdated: [{ name: 'late', reason: 'Worker late is outdated' }],
     refused: [{ name: 'old', reason: 'old has version 0.0.1; expected 0.1' }],
     workers: [WORKER]
   },
@@ -125,6 +133,7 @@ describe('the panel of the cluster', () => {
     expect(plant).toContain('no worker has site=mine');
     expect(screen.getByTestId('worker-edge-1').textContent).toContain('25% · 84 MB');
     expect(screen.getByTestId('cluster').textContent).toContain('old has version 0.0.1');
+    expect(screen.getByTestId('cluster').textContent).toContain('Worker late is outdated');
     expect(screen.getByTestId('dask-dashboard').getAttribute('href')).toBe('http://s:8787/status');
     await press('worker-edge-1-open');
     expect(screen.getByTestId('worker-edge-1').textContent).toContain('Latency1.5 ms');
