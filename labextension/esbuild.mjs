@@ -12,7 +12,7 @@ const STATIC = 'vgd_kernel/notebook/static';
 /** The loader is in every widget's state; the other bundles are sent once per page. */
 const LIMITS_BYTES = [
   [['loader.js'], 3_000],
-  [['widget.js', 'widget.css'], 300_000],
+  [['widget.js', 'widget.css'], 330_000],
   [['panels.js'], 150_000],
   [['extras.js'], 300_000]
 ];
@@ -85,19 +85,18 @@ const noColours = {
   }
 };
 
-/** Lets tree shaking remove unused parts of React Flow (minimap and background, 3 kB). */
+/** Lets tree shaking remove unused parts of React Flow, such as its minimap and background. */
 const usedParts = {
   name: 'used-parts',
   setup(build) {
-    build.onLoad(
-      { filter: /@xyflow[\\/]react[\\/]dist[\\/]esm[\\/]index\.m?js$/ },
-      async ({ path }) => ({
-        contents: (await readFile(path, 'utf-8'))
-          .replaceAll(/^\w+\.displayName = .*$/gm, '')
-          .replaceAll(/= (memo|forwardRef|fixedForwardRef)\(/g, '= /* @__PURE__ */ $1('),
-        loader: 'js'
-      })
-    );
+    build.onLoad({ filter: /@xyflow[\\/]react[\\/]dist[\\/]index\.js$/ }, async ({ path }) => {
+      const code = await readFile(path, 'utf-8');
+      const wrappers = [...code.matchAll(/\b(?:memo|forwardRef) as (\w+)/g)].map(([, id]) => id);
+      const contents = code
+        .replaceAll(/[\w$]+\.displayName=`\w+`/g, '0')
+        .replaceAll(new RegExp(`=(${wrappers.join('|')})\\(`, 'g'), '=/* @__PURE__ */$1(');
+      return { contents, loader: 'js' };
+    });
   }
 };
 
@@ -105,16 +104,13 @@ const usedParts = {
 const errorCodes = {
   name: 'error-codes',
   setup(build) {
-    build.onLoad(
-      { filter: /@xyflow[\\/]system[\\/]dist[\\/]esm[\\/]index\.m?js$/ },
-      async ({ path }) => ({
-        contents: (await readFile(path, 'utf-8')).replaceAll(
-          /^ +(error\d+): \(.*,$/gm,
-          "$1: () => 'React Flow $1',"
-        ),
-        loader: 'js'
-      })
-    );
+    build.onLoad({ filter: /@xyflow[\\/]system[\\/]dist[\\/]index\.js$/ }, async ({ path }) => ({
+      contents: (await readFile(path, 'utf-8')).replaceAll(
+        /^\s+(error\d+): \(.*,$/gm,
+        "$1: () => 'React Flow $1',"
+      ),
+      loader: 'js'
+    }));
   }
 };
 

@@ -43,7 +43,6 @@ const { metafile } = await esbuild.build({
   outdir: BUNDLES,
   minifyWhitespace: true,
   minifySyntax: true,
-  external: ['stream', 'string_decoder'], // sax works without them
   define: {
     URL: '__parts.URL',
     process: '__parts.process',

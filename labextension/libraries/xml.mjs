@@ -1,5 +1,6 @@
 // Exposes sax, configured as in xml2js, to `vgd_kernel/nodes/parser/_xml.py`.
-import sax from 'sax';
+// The package's entry point also defines a stream, which needs Node.js's globals.
+import { SAXParser } from '../../node_modules/sax/dist/esm/parser.js';
 
 const ROOT_CLOSED = Symbol('root closed');
 
@@ -7,21 +8,24 @@ const ROOT_CLOSED = Symbol('root closed');
 globalThis.libraries.xml = text => {
   const events = [];
   let depth = 0;
-  const parser = Object.assign(sax.parser(true, { trim: false, normalize: false, xmlns: false }), {
-    onerror(error) {
-      throw error;
-    },
-    onopentag({ name, attributes }) {
-      depth++;
-      events.push(['open', name, attributes]);
-    },
-    onclosetag(name) {
-      events.push(['close', name]);
-      if (--depth === 0) throw ROOT_CLOSED;
-    },
-    ontext: characters => events.push(['text', characters]),
-    oncdata: characters => events.push(['text', characters], ['cdata'])
-  });
+  const parser = Object.assign(
+    new SAXParser(true, { trim: false, normalize: false, xmlns: false }),
+    {
+      onerror(error) {
+        throw error;
+      },
+      onopentag({ name, attributes }) {
+        depth++;
+        events.push(['open', name, attributes]);
+      },
+      onclosetag(name) {
+        events.push(['close', name]);
+        if (--depth === 0) throw ROOT_CLOSED;
+      },
+      ontext: characters => events.push(['text', characters]),
+      oncdata: characters => events.push(['text', characters], ['cdata'])
+    }
+  );
   try {
     parser.write(text).close();
   } catch (error) {

@@ -1,6 +1,6 @@
 /** A searchable quick-pick list of nodes, node types, commands, tabs, icons or wire targets. */
 
-import { useReactFlow, useStore } from '@xyflow/react';
+import { useReactFlow, useViewportStore } from '@xyflow/react';
 import {
   useEffect,
   useId,
@@ -38,7 +38,7 @@ const TITLES = {
 export function Chooser({ choosing }: { choosing: Choosing }): JSX.Element {
   const { ui, actions, scope } = useEditor();
   const flow = useReactFlow();
-  useStore(({ transform }) => transform); // it follows its node when the view moves
+  useViewportStore(({ transform }) => transform); // it follows its node when the view moves
   const [search, setSearch] = useState('');
   const [at, setAt] = useState(0);
   const list = useId();

@@ -1,6 +1,6 @@
 /** The drawing area: a React Flow view of one tab that handles drops, wiring and selection. */
 
-import { ReactFlow, SelectionMode, useReactFlow } from '@xyflow/react';
+import { EdgeChangeset, ReactFlow, SelectionMode, useReactFlow } from '@xyflow/react';
 import { useRef, useState, type DragEvent, type JSX, type MouseEvent, type ReactNode } from 'react';
 import type { JsonObject } from '../model/entry.js';
 import type { Point } from '../model/geometry.js';
@@ -77,7 +77,7 @@ export function Stage({
     openMenu(event, ui, 'node', '');
   });
   const onWireMenu = useStable((event: MouseEvent, wire: Wire) => {
-    graph.onWiresChange([{ id: wire.id, type: 'select', selected: true }]);
+    graph.onWiresChange(new EdgeChangeset([{ id: wire.id, type: 'select', selected: true }]));
     openMenu(event, ui, 'wire', wire.id);
   });
   const onPaneMenu = useStable((event: MouseEvent | globalThis.MouseEvent) => {
@@ -189,7 +189,7 @@ export function Stage({
         onSelectionContextMenu={onSelectionMenu}
         onEdgeContextMenu={onWireMenu}
         onPaneContextMenu={onPaneMenu}
-        colorMode={dark ? 'dark' : 'light'}
+        forceColorMode={dark ? 'dark' : 'light'}
         snapToGrid={ui.snap}
         snapGrid={GRID}
         minZoom={0.1}

@@ -1,6 +1,6 @@
 /** Renders a wire as a curve that shows message traffic and avoids nodes and chart previews. */
 
-import { BaseEdge, getBezierPath, Position, useStore, type EdgeProps } from '@xyflow/react';
+import { BaseEdge, getBezierPath, Position, useNodesStore, type EdgeProps } from '@xyflow/react';
 import { memo, useContext, useMemo, type JSX } from 'react';
 import { CURVATURE, detour } from '../model/detour.js';
 import { routePath } from '../model/routePath.js';
@@ -18,7 +18,7 @@ export const WireEdge = memo(function WireEdge(props: EdgeProps<Wire>): JSX.Elem
   );
   const obstacles = useObstacles(ends, props.source, props.target);
   const reserved = useContext(RoutesContext).get(props.id);
-  const isDragged = useStore(({ nodeLookup }) =>
+  const isDragged = useNodesStore(({ nodeLookup }) =>
     [props.source, props.target].some(id => reserved && nodeLookup.get(id)?.dragging)
   );
   const route = useMemo(

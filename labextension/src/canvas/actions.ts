@@ -1,6 +1,6 @@
 /** The editing and navigation actions behind the canvas's buttons, shortcuts and menus. */
 
-import { useReactFlow, useStoreApi } from '@xyflow/react';
+import { useReactFlow, useReactFlowStoreApi } from '@xyflow/react';
 import { useMemo } from 'react';
 import {
   addEntries,
@@ -96,7 +96,7 @@ type Flow = ReturnType<typeof useReactFlow<CanvasNode, Wire>>;
 /** Returns stable actions, which read the editor state when they are called. */
 export function useActions(now: () => EditorState): Actions {
   const flow = useReactFlow<CanvasNode, Wire>();
-  const stage = useStoreApi<CanvasNode, Wire>();
+  const stage = useReactFlowStoreApi<CanvasNode, Wire>();
   return useMemo(() => makeActions(now, flow, new View(now, flow, stage)), [now, flow, stage]);
 }
 

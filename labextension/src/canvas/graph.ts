@@ -1,10 +1,10 @@
 /** A hook that holds one tab's React Flow nodes and wires, and the selection. */
 
 import {
-  applyNodeChanges,
-  type EdgeChange,
+  NodeChangeset,
+  type EdgeChangeset,
   type NodeChange,
-  type NodePositionChange
+  type PositionChange
 } from '@xyflow/react';
 import { useCallback, useEffect, useMemo, useRef, useState } from 'react';
 import type { Direction, Point } from '../model/geometry.js';
@@ -32,8 +32,8 @@ export interface Graph {
   readonly wires: Wire[];
   readonly selected: ReadonlySet<string>;
   readonly selectedWires: readonly WireEnds[];
-  readonly onNodesChange: (changes: NodeChange<CanvasNode>[]) => void;
-  readonly onWiresChange: (changes: EdgeChange<Wire>[]) => void;
+  readonly onNodesChange: (changes: NodeChangeset<CanvasNode>) => void;
+  readonly onWiresChange: (changes: EdgeChangeset<Wire>) => void;
   /** Selects exactly these nodes, including those not rendered yet. */
   readonly select: (ids: Iterable<string>) => void;
   /** Call before an edit to animate the nodes to their new positions. */
@@ -74,8 +74,8 @@ export function useGraph(
   const drawn = useRef(nodes);
   drawn.current = nodes;
   const onNodesChange = useCallback(
-    (direct: NodeChange<CanvasNode>[]) => {
-      const moved = withMemberMoves(direct, drawn.current);
+    (direct: NodeChangeset<CanvasNode>) => {
+      const moved = withMemberMoves(direct.toArray(), drawn.current);
       const changes = guides.pull(moved, drawn.current, palette);
       const places = new Map<string, Point>();
       for (const change of changes) {
@@ -89,16 +89,15 @@ export function useGraph(
           place(writer, places, sizing(palette));
         }, 'move');
       }
-      setNodes(old => applyNodeChanges(changes, old));
+      setNodes(old => new NodeChangeset(changes).applyTo(old));
     },
     [store, palette, guides]
   );
 
-  const onWiresChange = useCallback((changes: EdgeChange<Wire>[]) => {
+  const onWiresChange = useCallback((changes: EdgeChangeset<Wire>) => {
     setMarked(old => {
       const next = new Set(old);
-      for (const change of changes) {
-        if (change.type !== 'select') continue;
+      for (const change of changes.getByType('select')) {
         if (change.selected) next.add(change.id);
         else next.delete(change.id);
       }
@@ -201,7 +200,7 @@ function withMemberMoves(
   if (moves.length === 0 || !nodes.some(node => node.type === 'frame')) return changes;
   const byId = new Map(nodes.map(node => [node.id, node]));
   const moving = new Set(moves.map(move => move.id));
-  const more: NodePositionChange[] = [];
+  const more: PositionChange[] = [];
   for (const move of moves) {
     const group = byId.get(move.id);
     if (group?.type !== 'frame' || !move.position) continue;

@@ -3,7 +3,7 @@
 import {
   getViewportForBounds,
   type ReactFlowInstance,
-  type useStoreApi,
+  type useReactFlowStoreApi,
   type Viewport
 } from '@xyflow/react';
 import {
@@ -97,7 +97,7 @@ export class View {
   constructor(
     private readonly now: () => Parts,
     private readonly flow: ReactFlowInstance<CanvasNode, Wire>,
-    private readonly stage: ReturnType<typeof useStoreApi<CanvasNode, Wire>>
+    private readonly stage: ReturnType<typeof useReactFlowStoreApi<CanvasNode, Wire>>
   ) {}
 
   /** Records the pointer's screen position, or null when it leaves the stage. */
@@ -201,14 +201,14 @@ export class View {
 
   /** The visible area in flow coordinates. */
   seen = (): Box => {
-    const { transform, width, height } = this.stage.getState();
+    const { transform, width, height } = this.stage.viewportStore.getState();
     const [x, y, zoom] = transform;
     return { x: -x / zoom, y: -y / zoom, w: width / zoom, h: height / zoom };
   };
 
   /** The height that the stage lacks to show the tab as large as its width allows. */
   missingHeight = (largest = MAX_ZOOM.all): number => {
-    const { width, height } = this.stage.getState();
+    const { width, height } = this.stage.viewportStore.getState();
     const { w, h } = this.box(this.entries());
     const { x, top, bottom } = PADDING[this.direction()];
     const fitting = (width - 2 * x) / w;
@@ -232,7 +232,7 @@ export class View {
   center = (tab: string, { x, y }: Point): void => {
     const zoom = Math.max(this.flow.getZoom(), READABLE);
     const find = (): Viewport => {
-      const { width, height } = this.stage.getState();
+      const { width, height } = this.stage.viewportStore.getState();
       return { x: width / 2 - x * zoom, y: height / 2 - y * zoom, zoom };
     };
     if (tab === this.tab) this.show(find, GLIDE_MS);
@@ -250,7 +250,7 @@ export class View {
     this.savedDirection = this.direction();
     this.saveIfMoved();
     this.tab = tab;
-    if (this.stage.getState().width === 0) return;
+    if (this.stage.viewportStore.getState().width === 0) return;
     this.measure();
     const stored = this.saved.has(tab)
       ? undefined
@@ -285,7 +285,7 @@ export class View {
     const whole = this.around();
     const entries = this.entries();
     if (entries.length === 0 || whole.zoom >= READABLE) return whole;
-    const { width, height } = this.stage.getState();
+    const { width, height } = this.stage.viewportStore.getState();
     const all = this.box(entries);
     const padding = PADDING[this.direction()];
     const x = Math.max(padding.x, (width - all.w * READABLE) / 2) - all.x * READABLE;
@@ -308,7 +308,7 @@ export class View {
   }
 
   private measure(): void {
-    const { width, height } = this.stage.getState();
+    const { width, height } = this.stage.viewportStore.getState();
     this.extent = { width, height };
   }
 
@@ -433,7 +433,8 @@ export class View {
     const entries = this.entries(ids);
     if (entries.length === 0) return this.flow.getViewport();
     const { x, y, w, h } = this.box(entries);
-    const { width, height, minZoom } = this.stage.getState();
+    const { width, height } = this.stage.viewportStore.getState();
+    const { minZoom } = this.stage.optionsStore.getState();
     const bounds = { x, y, width: w, height: h };
     const isAboveTable = this.direction() === 'down' && this.now().ui.tablePanel !== null;
     const largest = ids ? MAX_ZOOM.some : isAboveTable ? MAX_ZOOM.aboveTable : MAX_ZOOM.all;

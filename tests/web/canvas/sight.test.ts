@@ -32,10 +32,11 @@ function viewOf(nodes: readonly unknown[], width: number, height: number) {
     getZoom: () => shown.zoom,
     setViewport: (view: typeof shown) => Object.assign(shown, view)
   };
+  const store = { getState: () => stage };
   const view = new View(
     parts as unknown as Parts[0],
     flow as unknown as Parts[1],
-    { getState: () => stage } as unknown as Parts[2]
+    { viewportStore: store, optionsStore: store } as unknown as Parts[2]
   );
   const resize = (to: Partial<typeof stage>): void => {
     Object.assign(stage, to);

@@ -17,7 +17,7 @@ import { SIGNS } from './DifferenceList.js';
 import { diffGraph, tabsOf, type Compared, type ComparedNode } from './diffGraph.js';
 
 const ORIGIN: [number, number] = [0.5, 0.5];
-const FIT = { padding: 0.15, maxZoom: 1 };
+const FIT = { padding: '6%', maxZoom: 1 } as const;
 const NODE_TYPES = { compared: memo(Box) };
 
 export function Comparison({ compared, dark }: { compared: Compared; dark: boolean }): JSX.Element {
@@ -83,7 +83,7 @@ function Picture({ compared, dark }: { compared: Compared; dark: boolean }): JSX
         nodesConnectable={false}
         edgesFocusable={false}
         deleteKeyCode={null}
-        colorMode={dark ? 'dark' : 'light'}
+        forceColorMode={dark ? 'dark' : 'light'}
         minZoom={0.1}
         fitView
         fitViewOptions={FIT}

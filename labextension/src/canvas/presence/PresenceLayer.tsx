@@ -1,6 +1,12 @@
 /** Shows collaborators' cursors and selections on the canvas, and publishes the local ones. */
 
-import { useReactFlow, useStore, ViewportPortal, type ReactFlowState } from '@xyflow/react';
+import {
+  useReactFlow,
+  useOptionsStore,
+  useViewportStore,
+  ViewportPortal,
+  type ReactFlowState
+} from '@xyflow/react';
 import { useEffect, useSyncExternalStore, type CSSProperties, type JSX } from 'react';
 import type { Peer, Presence } from '../../model/presence.js';
 import { useEditor } from '../context.js';
@@ -12,7 +18,6 @@ export function PresenceLayer({ graph }: { graph: Graph }): JSX.Element | null {
 }
 
 const domOf = (state: ReactFlowState): HTMLDivElement | null => state.domNode;
-const zoomOf = (state: ReactFlowState): number => state.transform[2];
 
 function Layer({ presence, graph }: { presence: Presence; graph: Graph }): JSX.Element {
   const { ui } = useEditor();
@@ -35,7 +40,7 @@ function Layer({ presence, graph }: { presence: Presence; graph: Graph }): JSX.E
 function usePublishActivity(presence: Presence, graph: Graph): void {
   const { ui } = useEditor();
   const flow = useReactFlow();
-  const stage = useStore(domOf);
+  const stage = useOptionsStore(domOf);
   const { tab, editing } = ui;
   useEffect(() => {
     presence.publish({ tab, selected: [...graph.selected], editing: editing ?? '' });
@@ -94,7 +99,7 @@ function Marks({ peer, graph }: { peer: Peer; graph: Graph }): JSX.Element {
 
 /** A peer's cursor, which has the same size at every zoom. */
 function Cursor({ peer }: { peer: Peer }): JSX.Element | null {
-  const zoom = useStore(zoomOf);
+  const zoom = useViewportStore(({ transform }) => transform[2]);
   if (!peer.cursor) return null;
   const { x, y } = peer.cursor;
   return (

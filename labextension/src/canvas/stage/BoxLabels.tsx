@@ -1,9 +1,9 @@
 /** Draws node labels on the placeholder boxes that are shown during a zoom. */
 
-import { useStoreApi } from '@xyflow/react';
+import { useReactFlowStoreApi } from '@xyflow/react';
 import { useMemo, useSyncExternalStore, type JSX } from 'react';
 import { nodeLabel } from '../../model/labels.js';
-import type { CanvasNode, Wire } from '../elements.js';
+import type { CanvasNode } from '../elements.js';
 import { MAX_WIDTH } from '../size.js';
 import { areaOf, around, boxOf, overlaps } from './virtualize.js';
 import type { ViewportTracker } from './viewportTracker.js';
@@ -23,7 +23,7 @@ interface BoxLabelsProps {
 }
 
 export function BoxLabels({ nodes, sight }: BoxLabelsProps): JSX.Element {
-  const stage = useStoreApi<CanvasNode, Wire>();
+  const stage = useReactFlowStoreApi().viewportStore;
   const readable = useSyncExternalStore(sight.subscribe, () => sight.view.zoom >= READABLE_ZOOM);
   const labelled = useMemo(() => {
     if (!readable) return [];

@@ -1,6 +1,6 @@
 /** The minimap: a tab's nodes and the visible area. A click or drag pans the view. */
 
-import { useReactFlow, useStoreApi } from '@xyflow/react';
+import { useReactFlow, useReactFlowStoreApi } from '@xyflow/react';
 import {
   useDeferredValue,
   useMemo,
@@ -80,7 +80,7 @@ function VisibleArea({
   top,
   scale
 }: Place & { readonly sight: ViewportTracker }): JSX.Element {
-  const stage = useStoreApi<CanvasNode, Wire>();
+  const stage = useReactFlowStoreApi().viewportStore;
   const view = useSyncExternalStore(sight.subscribe, () => sight.view);
   const { width, height } = stage.getState();
   const seen = areaOf(view, width, height);

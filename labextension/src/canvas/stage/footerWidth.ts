@@ -1,6 +1,6 @@
 /** Computes the width available to a node's status and metrics before they overlap a neighbor. */
 
-import { useStore } from '@xyflow/react';
+import { useNodesStore } from '@xyflow/react';
 import { BESIDE_WIRE } from '../../model/previewSpace.js';
 import type { CanvasNode } from '../elements.js';
 
@@ -65,7 +65,7 @@ const cache = new WeakMap<object, Map<string, number>>();
 
 /** The width available to the status, or to a metrics line. */
 export function useFooterWidth(id: string, line?: number): number {
-  return useStore(({ nodes }) => {
+  return useNodesStore(({ nodes }) => {
     const known = cache.get(nodes) ?? new Map<string, number>();
     const [all, key] = [nodes as CanvasNode[], `${line} ${id}`];
     const room =

@@ -1,6 +1,6 @@
 /** A hook that returns the nodes and chart previews near a wire, which it must not run behind. */
 
-import { useStore, type ReactFlowState } from '@xyflow/react';
+import { useNodesStore, useShallow, type Node } from '@xyflow/react';
 import { useMemo } from 'react';
 import { CURVATURE, detour, reachOf, type Ends, type Obstacle } from '../../model/detour.js';
 import type { Direction } from '../../model/geometry.js';
@@ -8,9 +8,6 @@ import { overlaps } from '../../model/previewSpace.js';
 import type { CanvasNode } from '../elements.js';
 import { boxOfNode } from './previews.js';
 import { usePreviews } from './usePreviews.js';
-
-const same = (one: readonly CanvasNode[], other: readonly CanvasNode[]): boolean =>
-  one === other || (one.length === other.length && one.every((node, at) => node === other[at]));
 
 // A wire that avoided a dragged node could not have it dropped into it.
 const isObstacle = (node: CanvasNode): boolean =>
@@ -35,8 +32,8 @@ export function useObstacles(ends: Ends, source: string, target: string): readon
   const nearby = useMemo(() => {
     const reach = reachOf(ends);
     let [all, near]: [unknown, CanvasNode[]] = [null, []];
-    // it runs on every step of a pan, which leaves the nodes as they are
-    return ({ nodes }: ReactFlowState): CanvasNode[] => {
+    // it also runs on every render, which leaves the nodes as they are
+    return ({ nodes }: { nodes: Node[] }): CanvasNode[] => {
       if (nodes === all) return near;
       all = nodes;
       near = (nodes as CanvasNode[]).filter(
@@ -45,7 +42,7 @@ export function useObstacles(ends: Ends, source: string, target: string): readon
       return near;
     };
   }, [ends]);
-  const nodes = useStore(nearby, same);
+  const nodes = useNodesStore(useShallow(nearby));
   return useMemo(
     () => [
       ...nodes.map(node => ({ box: boxOfNode(node), isEnd: [source, target].includes(node.id) })),

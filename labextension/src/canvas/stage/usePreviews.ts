@@ -1,6 +1,6 @@
 /** A hook that returns the positions of the current tab's chart previews. */
 
-import { useStore } from '@xyflow/react';
+import { useEqualSelector, useNodesStore } from '@xyflow/react';
 import type { DisplayEvent } from '../../model/frames.js';
 import { useServices, useLive } from '../context.js';
 import type { CanvasNode } from '../elements.js';
@@ -34,5 +34,7 @@ const same = (one: readonly PlacedPreview[], other: readonly PlacedPreview[]): b
 export function usePreviews(): readonly PlacedPreview[] {
   const { live } = useServices();
   const displays = useLive(live, store => store.displays(), 'displays');
-  return useStore(state => previewsOf(state.nodes as CanvasNode[], displays), same);
+  return useNodesStore(
+    useEqualSelector(({ nodes }) => previewsOf(nodes as CanvasNode[], displays), same)
+  );
 }

@@ -5,7 +5,7 @@
 
 import {
   useReactFlow,
-  useStoreApi,
+  useReactFlowStoreApi,
   type Connection,
   type Edge,
   type FinalConnectionState,
@@ -69,23 +69,23 @@ function pointOf(event: MouseEvent | TouchEvent): Point {
 export function useWireHandlers(): WireHandlers {
   const { scope, palette, ui, actions } = useEditor();
   const flow = useReactFlow<CanvasNode, Wire>();
-  const stage = useStoreApi();
+  const { connectionStore, optionsStore } = useReactFlowStoreApi();
   const reconnecting = useRef(false);
   const cancelled = useRef(false);
   useEffect(() => {
     const controller = new AbortController();
     const leave = (event: KeyboardEvent): void => {
-      if (event.key !== 'Escape' || !stage.getState().connection.inProgress) return;
+      if (event.key !== 'Escape' || !connectionStore.getState().connection.inProgress) return;
       event.stopPropagation();
       cancelled.current = true;
       // React Flow has no other way to end a connection
-      stage.getState().domNode?.getRootNode().dispatchEvent(new MouseEvent('mouseup'));
+      optionsStore.getState().domNode?.getRootNode().dispatchEvent(new MouseEvent('mouseup'));
       cancelled.current = reconnecting.current = false;
     };
     // In a shadow root, React Flow misses a button that is released outside it.
     const release = (event: MouseEvent): void => {
-      const { connection, domNode } = stage.getState();
-      const root = domNode?.getRootNode();
+      const { connection } = connectionStore.getState();
+      const root = optionsStore.getState().domNode?.getRootNode();
       if (!connection.inProgress || !root || event.composedPath().includes(root)) return;
       root.dispatchEvent(new MouseEvent('mouseup', event));
     };
@@ -94,7 +94,7 @@ export function useWireHandlers(): WireHandlers {
     return () => {
       controller.abort();
     };
-  }, [stage]);
+  }, [connectionStore, optionsStore]);
   return {
     isValidConnection: useStable(connection => {
       const input = inputOfHandle(connection.targetHandle);

@@ -4,10 +4,9 @@
  * longer than a frame.
  */
 
-import { useStoreApi, type Viewport } from '@xyflow/react';
+import { useReactFlowStoreApi, type Viewport } from '@xyflow/react';
 import { useRef, useState, type RefObject } from 'react';
 import { Emitter } from '../../model/emitter.js';
-import type { CanvasNode, Wire } from '../elements.js';
 import { useStable } from '../stable.js';
 
 /** React Flow's initial viewport, which is then updated through its store. */
@@ -50,7 +49,7 @@ export function useViewportTracker(
   wheelScrolls: boolean,
   onMoved: (view: Viewport) => void
 ): ViewportState {
-  const store = useStoreApi<CanvasNode, Wire>();
+  const store = useReactFlowStoreApi().viewportStore;
   const [sight] = useState(() => new ViewportTracker());
   const [moving, setMoving] = useState<Moving>('');
   const byHand = useRef(false);

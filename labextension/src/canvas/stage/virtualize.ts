@@ -5,9 +5,9 @@
  * of the view, a few per frame, and are unmounted only after the view stops.
  */
 
-import { useStoreApi, type Viewport } from '@xyflow/react';
+import { useReactFlowStoreApi, type Viewport } from '@xyflow/react';
 import { useEffect, useMemo, useState } from 'react';
-import type { CanvasNode, Wire } from '../elements.js';
+import type { CanvasNode } from '../elements.js';
 import type { Graph } from '../graph.js';
 import { useStable } from '../stable.js';
 import type { ViewportTracker } from './viewportTracker.js';
@@ -49,7 +49,7 @@ export function useNearby(
   sight: ViewportTracker,
   { moving, far, covered }: Look
 ): Part {
-  const stage = useStoreApi<CanvasNode, Wire>();
+  const stage = useReactFlowStoreApi().viewportStore;
   const { nodes, wires } = graph;
   // the wires of a flow that is opened are there before its nodes
   const many = Math.max(nodes.length, wires.length) > MANY_NODES;

@@ -80,6 +80,8 @@ export function MapStage({ graph, filter, chosen, choose, open }: StageProps): J
   return (
     <div ref={box} className="vgd-editor vgd-jobmap-stage" data-testid="map-stage">
       <ReactFlow
+        forceColorMode="light" // our style sheet sets the colors, by JupyterLab's theme
+        elevateEdgesOnSelect={false}
         nodes={nodes}
         edges={edges}
         nodeTypes={NODE_TYPES}
