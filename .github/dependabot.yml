@@ -39,3 +39,20 @@ updates:
     groups:
       npm:
         patterns: ["*"]
+
+  # Users install Node-RED's runtime and js-libp2p from these lock files. Run `make lock` on these
+  # branches, so that the benchmark's peer and the bundled libraries follow Node-RED.
+  - package-ecosystem: npm
+    directories:
+      - /vgd_kernel/features/community/runtime
+      - /vgd_kernel/features/libp2p/runtime
+    schedule:
+      interval: weekly
+    cooldown:
+      default-days: 7
+    commit-message:
+      prefix: build
+    versioning-strategy: increase
+    groups:
+      runtimes:
+        patterns: ["*"]

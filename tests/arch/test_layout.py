@@ -7,6 +7,8 @@ import re
 import subprocess
 from pathlib import Path
 
+from bundled_libraries import RUNTIME, locked_versions
+
 ROOT = Path(__file__).parents[2]
 FOLDERS = {
     ".ci", ".github", "binder", "labextension", "notebooks", "server_ext", "tests", "vgd_kernel",
@@ -71,8 +73,15 @@ def test_no_work_is_left_undone_in_the_code() -> None:
 def test_the_locks_hold_no_addresses_of_registries() -> None:
     python = (ROOT / "requirements.lock").read_text("utf-8")
     assert "://" not in python
-    npm = json.loads((ROOT / "package-lock.json").read_text("utf-8"))
-    assert [name for name, entry in npm["packages"].items() if "resolved" in entry] == []
+    for lock in (ROOT / "package-lock.json", *ROOT.glob("*/*/*/runtime/package-lock.json")):
+        packages = json.loads(lock.read_text("utf-8"))["packages"]
+        assert [
+            name for name, entry in packages.items() if "://" in entry.get("resolved", "")
+        ] == []
+
+
+def test_the_bundled_libraries_have_the_versions_of_node_reds() -> None:
+    assert locked_versions(ROOT) == locked_versions(RUNTIME)
 
 
 def test_make_has_at_most_16_targets_each_with_a_help_line() -> None:

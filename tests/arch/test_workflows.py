@@ -56,3 +56,12 @@ def test_the_audit_covers_every_npm_lock_of_the_product() -> None:
 
     folders = {lock.parent.relative_to(ROOT).as_posix() for lock in locks}
     assert set(audit["jobs"]["npm"]["strategy"]["matrix"]["folder"]) == folders
+
+
+def test_dependabot_covers_every_npm_lock_of_the_product() -> None:
+    updates = yaml.safe_load((ROOT / ".github/dependabot.yml").read_text("utf-8"))["updates"]
+    npm = [each for each in updates if each["package-ecosystem"] == "npm"]
+    folders = [folder for each in npm for folder in each.get("directories") or [each["directory"]]]
+
+    locks = {ROOT / folder.lstrip("/") / "package-lock.json" for folder in folders}
+    assert locks == {ROOT / "package-lock.json", *ROOT.glob("vgd_kernel/*/*/*/package-lock.json")}

@@ -14,7 +14,18 @@ print(*(f"--extra={name}" for name in extras if name != "transformers"))')
   --generate-hashes --no-header --no-emit-index-url --quiet pyproject.toml -o requirements.lock
 "$tools/bin/uv" pip compile --upgrade --universal --python-version 3.14 --no-annotate --no-header \
   --no-emit-index-url --quiet tests/install/airflow.in -o tests/install/airflow.lock
-for folder in . tests/bench/nodered; do
-  npm --prefix "$folder" install --package-lock-only --omit-lockfile-registry-resolved \
-    --no-audit --no-fund
+
+lock() { # FOLDER, then an npm command
+  npm --prefix "$@" --package-lock-only --omit-lockfile-registry-resolved --no-audit --no-fund
+}
+runtime=vgd_kernel/features/community/runtime
+node_red=$(npm view node-red version)
+lock "$runtime" install --save-exact @node-red/{nodes,registry,runtime,util}@"$node_red"
+lock tests/bench/nodered install --save-exact node-red@"$node_red"
+for folder in "$runtime" vgd_kernel/features/libp2p/runtime tests/bench/nodered; do
+  lock "$folder" update
 done
+# The libraries that we bundle for the Python engine must give the results of Node-RED's own.
+read -ra bundled < <(python3 tests/tools/bundled_libraries.py)
+lock . install --save-dev --save-exact "${bundled[@]}"
+lock . update

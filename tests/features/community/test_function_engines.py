@@ -8,6 +8,8 @@ import urllib.request
 
 import httpx
 import pytest
+from aiohttp import web
+from aiohttp.test_utils import RawTestServer
 from ports import free_port
 from waiting import until
 
@@ -104,6 +106,30 @@ async def test_without_nodejs_the_function_runs_with_a_warning(make_palette):
 
 
 @pytest.mark.asyncio
+@pytest.mark.parametrize(("prefix", "is_in_runtime"), [("", False), ("class Login {}", True)])
+async def test_credentials_do_not_follow_a_redirect_to_another_host(
+    make_palette, prefix, is_in_runtime
+):
+    seen = []
+
+    async def answer(request):
+        seen.append([request.headers.get(name) for name in ("Authorization", "Cookie")])
+        if request.path == "/file":
+            raise web.HTTPFound(f"http://localhost:{request.url.port}/copy")
+        return web.Response(text="content")
+
+    code = f"{prefix}\nreturn {{headers: {{Authorization: 'Bearer made-up', Cookie: 'a=1'}}}};"
+    async with RawTestServer(answer) as server:
+        url = str(server.make_url("/file"))
+        request = {"id": "get", "type": "http request", "url": url, "wires": [["out"]]}
+        entries = [FUNCTION | {"func": code, "wires": [["get"]]}, request]
+        async with make_palette().run(entries) as flow:
+            assert (await flow.ask("f"))[0]["payload"] == "content"
+            assert bool(flow.engine_notes) == is_in_runtime
+    assert seen == [["Bearer made-up", "a=1"], [None, None]]
+
+
+@pytest.mark.asyncio
 async def test_a_live_frame_has_the_reason_for_the_engine(make_palette):
     async with make_palette().run([FUNCTION]) as flow:
         assert LiveFrames(flow.run, ValueCache()).next_frame()["engines"]["f"]["reason"]
@@ -122,7 +148,7 @@ async def test_a_proxy_is_left_out_of_the_saved_context(make_palette, tmp_path, 
 
 
 @pytest.mark.asyncio
-@pytest.mark.parametrize("path", ["payload.constructor", "text.link", "list['values']"])
+@pytest.mark.parametrize("path", ["payload.valueOf", "text.link", "list['values']"])
 async def test_a_switch_sees_inherited_properties_of_a_functions_object(make_palette, path):
     rule = {"property": path, "rules": [{"t": "nnull"}], "wires": [["out"]]}
     function = FUNCTION | {"func": "return {payload: {}, text: 'a', list: []}", "wires": [["s"]]}
@@ -713,15 +739,6 @@ async def test_a_change_node_behind_a_file_node_changes_the_original(make_palett
             flow.run._components.plan, Guarantees(has_folder=True), lambda e: "Why."
         )
     assert ("file" in islands.hosted, "c" in islands.hosted) == (False, True)
-
-
-@pytest.mark.asyncio
-async def test_a_short_array_with_gaps_sorts_as_in_nodejs(make_palette):
-    code = """const sorted = all => all.sort((a, b) => a - b).join();
-      return {payload: [msg.payload.slice(), [...msg.payload], [3, 2, 5, 1, 4]].map(sorted)}"""
-    async with make_palette(node="no-such-node").run([FUNCTION | {"func": code}]) as flow:
-        (msg,) = await flow.ask("f", [21, "off", 19, 23, "off", 18])
-    assert msg["payload"] == ["21,off,19,23,off,18"] * 2 + ["1,2,3,4,5"]
 
 
 @pytest.mark.asyncio

@@ -32,6 +32,9 @@ _RUNTIME = LockedPackages(
 )
 _INSTALLING = threading.Lock()
 
+NODE_RED_VERSION = _RUNTIME.version
+"""The release of Node-RED that runs community nodes, and whose editor and admin API we match."""
+
 
 @dataclass(frozen=True, slots=True)
 class Installation:

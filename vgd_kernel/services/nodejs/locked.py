@@ -5,6 +5,7 @@ folder next to the lock file replaces a package that is never used.
 """
 
 import hashlib
+import json
 import shutil
 import sys
 import tempfile
@@ -53,6 +54,12 @@ class LockedPackages:
         """The installation folder's name, which includes a hash of the lock file."""
         lock = (self.manifest / "package-lock.json").read_text("utf-8")
         return f"{self.prefix}-{hashlib.sha256(lock.encode()).hexdigest()[:12]}"
+
+    @property
+    def version(self) -> str:
+        """The exact version of `package`."""
+        manifest = json.loads((self.manifest / "package.json").read_text("utf-8"))
+        return str(manifest["dependencies"][self.package])
 
     @property
     def shared(self) -> Path:

@@ -2,6 +2,8 @@
 
 import pytest
 
+from vgd_kernel.features.community.installation import NODE_RED_VERSION
+
 pytestmark = pytest.mark.asyncio
 
 BROKER = {"id": "br", "type": "mqtt-broker", "name": "", "broker": "127.0.0.1", "port": "1",
@@ -11,7 +13,7 @@ SECRETS = {"user": "ali", "password": "sesame"}
 
 async def test_settings_tell_what_a_client_needs(server):
     status, found = await server.ask("GET", "/settings")
-    assert (status, found["version"], found["httpNodeRoot"]) == (200, "5.0.7", "/")
+    assert (status, found["version"], found["httpNodeRoot"]) == (200, NODE_RED_VERSION, "/")
     assert found["context"] == {"default": "memory", "stores": ["memory"]}
     assert found["flowEncryptionType"] == "system"
 

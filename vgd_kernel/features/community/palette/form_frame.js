@@ -24,7 +24,7 @@
   // -- requests ------------------------------------------------------------------------------
 
   const SETTINGS = {
-    version: '5.0.7',
+    version: 'NODE_RED_VERSION', // replaced by forms.py
     httpNodeRoot: '/',
     context: { default: 'memory', stores: ['memory'] },
     codeEditor: { lib: 'ace', options: {} },

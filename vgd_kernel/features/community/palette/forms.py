@@ -10,6 +10,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 
+from vgd_kernel.features.community.installation import NODE_RED_VERSION
 from vgd_kernel.features.community.packages import Package
 from vgd_kernel.features.community.palette.installer import Installer
 from vgd_kernel.features.community.palette.lookup import checked
@@ -18,8 +19,7 @@ from vgd_kernel.features.community.palette.requests import PackageError
 from vgd_kernel.features.community.palette.specs import PackageSpec, parse_spec
 from vgd_kernel.system.files import read_json_object
 
-EDITOR = PackageSpec("@node-red/editor-client", "5.0.7")
-"""Node-RED's editor; ``form_frame.js`` is written against this version."""
+EDITOR = PackageSpec("@node-red/editor-client", NODE_RED_VERSION)
 
 MAX_FILE_BYTES = 8 * 1024 * 1024
 """The largest file that a form can load. The editor's largest script is 1 MB."""
@@ -83,7 +83,7 @@ class OriginalForms:
         messages |= {each["id"]: each.pop("messages") for each in sets}
         if runtime := self._runtime():  # forms borrow words such as "Name" from the core nodes
             messages["node-red"] = read_json_object(runtime / _CORE_MESSAGES)
-        own = _text(here / "form_frame.js")
+        own = _text(here / "form_frame.js").replace("NODE_RED_VERSION", NODE_RED_VERSION)
         return {
             "style": "".join(_style(public / name) for name in _STYLES)
             + _text(here / "form_frame.css"),

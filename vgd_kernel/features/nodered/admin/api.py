@@ -6,14 +6,12 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from vgd_kernel.engine.state.contexts import MEMORY
+from vgd_kernel.features.community.installation import NODE_RED_VERSION
 from vgd_kernel.features.community.palette.manager import PaletteManager
 from vgd_kernel.features.nodered.admin.access import Access
 from vgd_kernel.features.nodered.admin.comms import Comms
 from vgd_kernel.features.nodered.admin.node_sets import NodeSet, node_sets
 from vgd_kernel.features.nodered.runtime import Runtime, RuntimeFiles
-
-NODE_RED_VERSION = "5.0.7"
-"""The Node-RED version that this API and these nodes match; tools compare it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,7 +7,8 @@ import socket
 import time
 from typing import Any
 
-from vgd_kernel.features.nodered.admin.api import NODE_RED_VERSION, AdminApi
+from vgd_kernel.features.community.installation import NODE_RED_VERSION
+from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, json_answer
 from vgd_kernel.features.nodered.runtime import Runtime
 from vgd_kernel.services.network.responses import Answer

@@ -58,7 +58,7 @@ _CORE_SETS = {
     "file": ("file", "file in"),
     "watch": ("watch",),
 }
-"""The types in each core set of Node-RED 5.0.7, in its order."""
+"""The types in each core set of Node-RED 5, in its order."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,7 +3,8 @@
 import asyncio
 from typing import Any
 
-from vgd_kernel.features.nodered.admin.api import NODE_RED_VERSION, AdminApi
+from vgd_kernel.features.community.installation import NODE_RED_VERSION
+from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.library import LIBRARY
 from vgd_kernel.features.nodered.admin.request import AdminRequest, empty_answer, json_answer
 from vgd_kernel.services.network.responses import Answer
