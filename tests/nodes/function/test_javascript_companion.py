@@ -272,8 +272,8 @@ async def test_without_node_js_the_node_says_how_to_get_it_and_the_others_run() 
     entry = function("f", "return msg;", "http")
     async with running(entry, function("g", "return msg;"), node="no-such-node") as flow:
         assert await flow.send("g", 1) == [1]
-        assert "Node.js 22.9 or newer is required" in str(flow.run.problems[0])
+        assert "Node.js 26 or newer is required" in str(flow.run.problems[0])
         assert flow.run.problems[0].action == "Correct or unset VGD_NODE."
     services = engines() | {Sidecars: FunctionSidecarFactory(node="no-such-node")}
     [(place, error)] = Function.parse(entry).examine(services.__getitem__)
-    assert (place, "Node.js 22.9" in str(error)) == ("libs", True)
+    assert (place, "Node.js 26" in str(error)) == ("libs", True)

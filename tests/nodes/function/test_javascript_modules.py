@@ -105,7 +105,7 @@ async def test_a_missing_module_is_named_before_the_start():
 
 @pytest.mark.asyncio
 async def test_files_stay_out_of_reach_where_they_are_forbidden():
-    assert "Node.js 22.9" in await play("return msg;", "fs", confined=True)
+    assert "Node.js 26" in await play("return msg;", "fs", confined=True)
     assert "code_files" in await play("return msg;", "fs", files=False)
     func = "Buffer.constructor('return __parts')().askPython('fs', 'readdir', '.', false)"
     assert await play(func, "os", files=False) == "Error: 'fs'"

@@ -23,5 +23,5 @@ def _obstacle(settings: Settings) -> str:
         installation(settings).nodejs()
     except PlatformError:
         extra = 'pip install "visualgriddev[nodejs]"'
-        return f"{advice} That needs Node.js 22.9 or later, such as from {extra}."
+        return f"{advice} That needs Node.js 26 or later, such as from {extra}."
     return advice

@@ -162,7 +162,7 @@ class HubProcess:
     def _check_needs(self, address: str) -> None:
         if shutil.which(PROXY, path=self._environment["PATH"]) is None:
             raise PlatformError(
-                f"JupyterHub's proxy, {PROXY}, is not installed. With Node.js 20 or newer, run: "
+                f"JupyterHub's proxy, {PROXY}, is not installed. With Node.js 26 or newer, run: "
                 f"npm install --global --prefix {sys.prefix} {PROXY}"
             )
         own, public = self._settings, urlsplit(address)

@@ -21,8 +21,7 @@ class FlowSettings(BaseModel):
     the permissions of the process. If not, they can read only `node_modules`."""
     code_network: bool = True
     """Whether JavaScript function nodes and their packages can open connections and ports. If not,
-    they cannot start commands either. Before Node.js 25, this stops packages and mistakes, but not
-    code that is written to bypass it."""
+    they cannot start commands either."""
     code_memory_mib: int = Field(default=1024, ge=64)
     """Heap size of the Node.js process for functions with modules; including buffers, the limit is
     twice this."""

@@ -13,7 +13,7 @@ class NodeJsSettings(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", defer_build=True)
 
     node: str = ""
-    """The ``node`` executable, 22.9 or newer; defaults to the one from the ``nodejs`` extra, or on
+    """The ``node`` executable, 26 or newer; defaults to the one from the ``nodejs`` extra, or on
     PATH."""
     palette_dir: Path | None = None
     """Folder whose ``node_modules`` contains community nodes; defaults to ``palette`` next to the

@@ -13,8 +13,8 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.host import program_in
 from vgd_kernel.system.process import TimeoutExpired, run
 
-OLDEST = (22, 9, 0)
-"""The minimum version for Node-RED 5."""
+OLDEST = (26,)
+"""The minimum version, for every use. package.json and the extra ``nodejs`` state it too."""
 
 _INSTALL = 'pip install "visualgriddev[nodejs]"'
 _LAUNCHERS = Path(__file__).with_name("bin")
@@ -93,9 +93,7 @@ def find_nodejs(named: str = "") -> NodeJs:
             else "it is not installed"
         )
     action = "correct or unset VGD_NODE" if named else f"run {_INSTALL}"
-    raise NoNodeJsError(
-        f"Node.js {OLDEST[0]}.{OLDEST[1]} or newer is required, but {seen}", f"{action}."
-    )
+    raise NoNodeJsError(f"Node.js {OLDEST[0]} or newer is required, but {seen}", f"{action}.")
 
 
 def _from_wheel() -> NodeJs | None:

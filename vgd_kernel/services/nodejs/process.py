@@ -25,7 +25,15 @@ from vgd_kernel.services.nodejs.channel import Channel
 from vgd_kernel.services.nodejs.codec import Codec
 from vgd_kernel.services.nodejs.executable import NodeJs
 from vgd_kernel.system.host import CAN_INTERRUPT_PROGRAMS
-from vgd_kernel.system.process import PIPE, STDOUT, describe_exit, kill_group, parent_watch, spawn
+from vgd_kernel.system.process import (
+    DEVNULL,
+    PIPE,
+    STDOUT,
+    describe_exit,
+    kill_group,
+    parent_watch,
+    spawn,
+)
 from vgd_kernel.system.selector import poller, selector_of, wait_for_sockets
 
 logger = logging.getLogger(__name__)
@@ -257,12 +265,16 @@ class NodeProcess:
     def _run(self, launch: Launch) -> None:
         """Start the process and wait for it to exit; runs in a dedicated thread."""
         channels = (self._calls, self._answers)
+        calls_at, stdin = self._calls.address, DEVNULL
+        if "--permission" in launch.options and self._calls.inherited:
+            # Without --allow-net, standard input is the only socket that Node.js may open.
+            calls_at, stdin = "0", self._calls.inherited[0]
         command: tuple[str | Path, ...] = (
             *launch.launcher,
             launch.nodejs.path,
             *("--expose-gc", "--trace-sigint", *launch.options),
             launch.script,
-            *(channel.address for channel in channels),
+            *(calls_at, self._answers.address),
             *launch.arguments,
         )
         try:
@@ -270,6 +282,7 @@ class NodeProcess:
                 command,
                 cwd=launch.folder,
                 env=launch.environment,
+                stdin=stdin,
                 stdout=PIPE,
                 stderr=STDOUT,
                 pass_fds=[*self._calls.inherited, *self._answers.inherited, *launch.inherited],

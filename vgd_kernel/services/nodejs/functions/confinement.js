@@ -1,5 +1,5 @@
-// Blocks what Node.js's permission model does not cover. Before version 25 it ignores the network,
-// so this patches the modules, which stops packages and mistakes but not deliberate bypasses.
+// Blocks what Node.js's permission model does not cover. That model refuses the network too, but
+// its errors would not name the setting that allows it.
 'use strict';
 const net = require('node:net');
 

@@ -16,7 +16,7 @@ from vgd_kernel.services.nodejs.functions import launcher
 from vgd_kernel.services.nodejs.functions.confined import ConfinedProcess
 from vgd_kernel.services.nodejs.functions.sidecar import FunctionSidecar
 from vgd_kernel.services.nodejs.process import SCRIPTS, Launch
-from vgd_kernel.system.host import CAN_FORK, HAS_KERNEL_SANDBOX, whole_environment
+from vgd_kernel.system.host import CAN_FORK, CAN_PASS_SOCKETS, HAS_KERNEL_SANDBOX, whole_environment
 from vgd_kernel.toolkit.js.sidecar import ConfinedSidecar, Sidecar, SidecarListener
 from vgd_kernel.toolkit.security.confinement import Level, Policy
 from vgd_kernel.toolkit.security.scratch import TEMPORARY
@@ -118,7 +118,8 @@ class FunctionSidecarFactory:
     def _permissions(self, only_below: Path | None) -> Iterator[str]:
         """Yield the options of Node.js's permission model: no commands, threads or addons."""
         yield "--permission"
-        if self.may_use_network:
+        # On Windows, our channel is a named pipe, so only confinement.js can refuse the network.
+        if self.may_use_network or not CAN_PASS_SOCKETS:
             yield "--allow-net"
         if only_below is None:
             yield from ("--allow-fs-read=*", "--allow-fs-write=*")

@@ -4,38 +4,6 @@
 // Throws what Node-RED throws for the name of a variable that is not a string.
 const namesParent = key => key.startsWith('$parent.');
 
-// This V8 does not look for a sorted run in a short array. Node.js's does, which changes the order
-// if comparisons give NaN.
-function sortAsInNodeJs() {
-  const own = Array.prototype.sort;
-  Array.prototype.sort = function sort(compare) {
-    const isCustom = Array.isArray(this) && typeof compare === 'function';
-    const items = isCustom ? this.filter(item => item !== undefined) : [];
-    if (items.length < 2 || items.length > 7) return own.call(this, compare);
-    const isFalling = compare(items[1], items[0]) < 0;
-    let end = 2;
-    while (end < items.length && compare(items[end], items[end - 1]) < 0 === isFalling) end++;
-    const sorted = isFalling ? items.slice(0, end).reverse() : items.slice(0, end);
-    for (const item of items.slice(end)) {
-      let [low, high] = [0, sorted.length];
-      while (low < high) {
-        const middle = (low + high) >> 1;
-        if (compare(item, sorted[middle]) < 0) high = middle;
-        else low = middle + 1;
-      }
-      sorted.splice(low, 0, item);
-    }
-    if (items.length < this.length) own.call(this, () => 0); // moves the gaps to the end
-    return Object.assign(this, sorted);
-  };
-}
-if (!realms && !sidecar) sortAsInNodeJs();
-function createRealm() {
-  const evaluate = __host.realm();
-  if (!sidecar) evaluate(`(${sortAsInNodeJs})()`);
-  return evaluate;
-}
-
 // Node-RED gives each function node globals of its own. Where nobody can see that, they share some.
 let sharedRealm = null;
 function load(self, source, isApart) {
@@ -46,7 +14,7 @@ function load(self, source, isApart) {
     self.scope = realm?.global;
     return value;
   }
-  const evaluate = isApart ? createRealm() : (sharedRealm ??= createRealm());
+  const evaluate = isApart ? __host.realm() : (sharedRealm ??= __host.realm());
   self.scope = evaluate('this');
   return evaluate(source);
 }
