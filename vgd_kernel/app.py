@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-import logging
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from types import ModuleType
@@ -25,7 +24,6 @@ from vgd_kernel.model.errors import (
     NodeConfigError,
     PlatformError,
     Problem,
-    VgdError,
 )
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import Registry, has_type, installed
@@ -193,12 +191,7 @@ def open_revisions(settings: Settings | None = None) -> RevisionStore:
     Raises:
         PlatformError: The file cannot be used.
     """
-    store = RevisionStore(revisions_file(settings or read_settings(Path.cwd())))
-    try:
-        store.move_secrets()
-    except VgdError as error:  # it is tried again the next time
-        logging.getLogger(__name__).warning("Old revisions still contain secrets: %s", error)
-    return store
+    return RevisionStore(revisions_file(settings or read_settings(Path.cwd())))
 
 
 def job_history(document: FlowDocument, registry: Registry) -> RunHistory | None:
@@ -405,6 +398,10 @@ class Platform:
         for round in ("before_start", "start", "after_start"):
             await _run_hooks(self._hooks, round)
         return self
+
+    async def migrate(self, kind: str, steps: Sequence[Callable[[Platform], None]]) -> None:
+        """Run a feature's pending migrations, in ``before_start``; see `Database.migrate_data`."""
+        await asyncio.to_thread(self.store.database.migrate_data, kind, steps, self)
 
     async def follow_move(self, move: Move) -> None:
         """Update all references to a file or folder that has moved."""

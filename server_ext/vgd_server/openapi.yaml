@@ -513,7 +513,7 @@ components:
         to: {type: string}
         may: {enum: [look, run, edit]}
         deployment: {type: string, description: "Only for a flow that was renamed after it was shared: the deployment that the share still opens."}
-        is_confirmed: {type: boolean, description: Absent for a share from an earlier release until it is confirmed.}
+        is_confirmed: {type: boolean, description: The recipient sees released values and data that looks random.}
         by: {type: string}
         created: {type: number}
         permissions: {type: array, items: {type: string}, description: "The permissions that the share gives the recipient, limited by their role."}

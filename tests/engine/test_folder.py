@@ -3,10 +3,8 @@
 import asyncio
 import importlib
 import os
-import sqlite3
 import sys
 import time
-from contextlib import closing
 from importlib.util import find_spec
 from pathlib import Path
 from types import ModuleType
@@ -15,7 +13,7 @@ import pytest
 import pytest_asyncio
 
 from vgd_kernel.engine import RunOptions, start
-from vgd_kernel.engine.folder import ANY_ACCESS, APPENDING, READING, RunFolder
+from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.model import FlowDocument, function_node, installed
 from vgd_kernel.system import thread_directory
@@ -65,14 +63,14 @@ def root(tmp_path, monkeypatch):
 async def launch(root):
     flows = []
 
-    async def launch(name, node, *, former=APPENDING, registry=None, **options):
+    async def launch(name, node, *, registry=None, **options):
         flow = Flow()
         entries = [
             {"id": "tab", "type": "tab"},
             {"id": "node", "z": "tab", "wires": [["out"]], **node},
             {"id": "out", "type": "debug", "z": "tab", "wires": []},
         ]
-        folder = RunFolder(root / name, {root: former}, **options)
+        folder = RunFolder(root / name, **options)
         options = RunOptions(services=runtime_services(), observer=flow.observe, folder=folder)
         flow.run = await start(FlowDocument(entries), registry or installed(), options)
         flows.append(flow)
@@ -207,99 +205,24 @@ async def test_a_file_beside_the_flow_hides_no_installed_module(launch, root):
     assert ["pydantic.py was not imported" in line for line in flow.logs] == [True]
 
 
-OLD_PLACE = {
-    "file in": {"type": "file in", "filename": "old.txt", "filenameType": "str", "format": "utf8"},
-    "open": python("open_text(msg['name'])", READ),
-    "import": python("old_code.TEXT", "import old_code"),
-    "exec": {"type": "exec", "command": "cat old.txt", "addpay": "", "wires": [["out"], [], []]},
-    "os.path": python("os.path.exists('old.txt') and 'old'", "import os"),
-}
-
-
 @pytest.mark.starts("sh")
 @per_thread
 @pytest.mark.integration
-@pytest.mark.parametrize("node", OLD_PLACE.values(), ids=OLD_PLACE)
-async def test_what_exists_only_in_the_old_place_is_used_with_one_warning(launch, root, node):
-    (root / "old.txt").write_text("old")
-    (root / "old_code.py").write_text("TEXT = 'old'")
-    flow = await launch("a", node, former=READING)
-    assert [await flow.ask(name="old.txt") for _ in range(2)] == ["old", "old"]
-    assert ["is not in the flow's folder" in line for line in flow.logs] == [True]
-    assert [problem.code for problem in flow.run.problems] == ["file"]
+@pytest.mark.parametrize("kind", ["open", "file in", "import", "exec"])
+async def test_a_file_that_only_the_working_directory_has_is_not_used(launch, root, kind):
+    (root / "empty").mkdir()
+    flow = await launch("empty", CODE[kind])
+    flow.run.send("node", {})
+    await flow.run.idle()
+    assert "root" not in flow.values
 
 
-@pytest.mark.parametrize(
-    ("former", "name", "overwrites", "expected"),
-    [
-        (READING, "log.txt", False, "a/log.txt"),
-        (APPENDING, "log.txt", False, "log.txt"),
-        (APPENDING, "log.txt", True, "a/log.txt"),
-        (ANY_ACCESS, "log.txt", True, "log.txt"),
-        (ANY_ACCESS, "new.txt", True, "a/new.txt"),
-        (READING, "a/new.txt", True, "a/new.txt"),
-    ],
-)
-async def test_a_file_in_the_old_place_is_written_only_by_a_flow_that_wrote_there(
-    launch, root, former, name, overwrites, expected
-):
-    (root / "log.txt").write_text("old\n")
-    node = {"type": "file", "filename": name, "filenameType": "str", "overwriteFile": overwrites}
-    await (await launch("a", node, former=former)).ask(payload="written")
-    files = [path for path in root.rglob("*.txt") if "written" in path.read_text()]
-    assert files == [root / expected]
-
-
-async def test_a_database_in_the_old_place_is_not_replaced_by_an_empty_one(launch, root):
-    with closing(sqlite3.connect(root / "d.db")) as database:
-        database.execute("CREATE TABLE t AS SELECT 7 AS n")
-    flow = await launch("a", {"type": "sql", "file": "d.db", "query": "SELECT n FROM t"})
-    elsewhere = f"d.db is in {root} instead of the flow's folder"
-    assert [elsewhere in p.seen for p in flow.run.problems] == [True]
-    assert await flow.ask() == [{"n": 7}]
-    assert not (root / "a" / "d.db").exists()
-
-
-@pytest.mark.parametrize("former", [READING, ANY_ACCESS])
-@pytest.mark.parametrize("kind", ["open", "file in", "import"])
-async def test_a_file_in_both_places_is_named_if_the_flow_ran_in_the_old_one(
-    launch, root, kind, former
-):
-    flow = await launch("a", CODE[kind], former=former)
-    assert [await flow.ask() for _ in range(2)] == ["a", "a"]
-    used = root / "a" / ("own_code.py" if kind == "import" else "t.txt")
-    assert [f"{used} is used" in line for line in flow.logs] == [True] * (former == ANY_ACCESS)
-
-
-SETUP = "create table if not exists t(x)"
-
-
-@pytest.mark.parametrize(("former", "place"), [(READING, "a"), (ANY_ACCESS, ".")])
-@pytest.mark.parametrize(
-    "node",
-    [
-        {"type": "sql", "file": "d.db", "setup": SETUP},
-        python(f"sqlite3.connect('d.db').execute({SETUP!r}).connection.close()", "import sqlite3"),
-        {"type": "vector store", "file": "d.db"},
-        {"type": "cache", "file": "d.db"},
-    ],
-    ids=lambda node: node["type"],
-)
-async def test_only_a_flow_that_ran_in_the_old_place_writes_the_database_there(
-    launch, root, node, former, place
-):
-    (root / "d.db").touch()
-    flow = await launch("a", node, former=former)
-    (problem,) = flow.run.problems
-    assert str(root / "d.db") in problem.seen
-    assert ("is not used" in problem.seen) == (place == "a")
-    if node["type"] in ("sql", "python"):
-        await flow.ask()
-        assert [file for file in root.rglob("d.db") if file.stat().st_size] == [
-            root / place / "d.db"
-        ]
-    if node["type"] != "cache":  # nodes that only query it get the same file
-        assert flow.run.options.folder.locate("./d.db") == f"{root / place}/./d.db"
+async def test_a_flow_appends_in_its_own_folder(launch, root):
+    (root / "log.txt").write_text("mine")
+    node = {"type": "file", "filename": "log.txt", "filenameType": "str", "overwriteFile": False}
+    await (await launch("a", node)).ask(payload="written")
+    assert (root / "log.txt").read_text() == "mine"
+    assert (root / "a" / "log.txt").read_text().strip() == "written"
 
 
 @per_thread
@@ -612,24 +535,6 @@ async def test_a_duckdb_file_of_several_folders_gets_a_warning(launch, file, war
     flow = await launch("a", node)
     assert await flow.ask() == [{"place": "a", "n": 1}]
     assert len(flow.logs) == warnings
-
-
-@per_thread
-@pytest.mark.parametrize(
-    "code",
-    [
-        "p = 'out/sum.csv'\nif os.path.exists(p): os.remove(p)",
-        "shutil.rmtree('out/sum.csv', ignore_errors=True)\nPath('out/sum.csv').write_text('')",
-        "Path('out/sum.csv').unlink(missing_ok=True)",
-    ],
-)
-async def test_code_does_not_move_to_the_old_place_to_delete_a_file_there(launch, root, code):
-    for folder in (root, root / "a"):
-        (folder / "out").mkdir()
-    (root / "out" / "sum.csv").write_text("mine")
-    imports = "import os, shutil\nfrom pathlib import Path\n"
-    assert await (await launch("a", python("os.getcwd()", imports + code))).ask() == str(root / "a")
-    assert (root / "out" / "sum.csv").read_text() == "mine"
 
 
 async def test_a_folder_late_on_sys_path_has_its_own_modules(launch, root, monkeypatch):

@@ -10,7 +10,6 @@ from servers import run_platform
 from stored_formats import since
 
 from vgd_kernel.features.jobs.service import Schedule
-from vgd_kernel.features.jobs.store.jobs import JobTable
 
 pytestmark = pytest.mark.asyncio
 
@@ -54,7 +53,6 @@ async def test_a_password_leaves_the_store_and_the_files_of_old_runs(stored, sit
         )
         assert job.parameters == run.parameters
         assert platform.secrets.resolve_variables(job.parameters) == old["parameters"]
-        assert not platform.store[JobTable].unmigrated()
         assert "done" in (await platform[Schedule].log(job.id, run.id))["text"]
         files = [file for file in stored.work.parent.rglob("*") if file.is_file()]
         assert [file for file in files if PASSWORD.encode() in file.read_bytes()] == []

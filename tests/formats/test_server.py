@@ -158,7 +158,7 @@ async def test_a_flow_file_has_its_revisions(stored, platform):
 async def test_the_audit_log_continues_its_chain(stored):
     log = AuditLog(stored.state)
     before = await log.entries()
-    assert len(before) == {1: 11, 2: 13, 3: 15, 4: 15, 5: 15, 6: 15}[stored.format]
+    assert len(before) == {1: 11, 2: 13}.get(stored.format, 15)
     assert [(entry["who"], entry["what"], entry["result"]) for entry in before[:2]] == [
         ("ada", "PUT /vgd/api/secrets/other", 204),
         ("ada", "PUT /vgd/api/deployments/plant", 201),

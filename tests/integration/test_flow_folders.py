@@ -11,7 +11,6 @@ from servers import TOKEN, always_up
 from waiting import wait_until
 
 from vgd_kernel import Flow
-from vgd_kernel.engine.folder import ANY_ACCESS
 from vgd_kernel.features.deployments.folders import folder_on_worker, problems_of_old_worker
 from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.model.errors import PlatformError, ServerError
@@ -136,11 +135,6 @@ def test_a_remote_worker_uses_its_copy_of_the_folder_or_else_its_own_directory(p
     assert place(Origin(folder="renamed", renamed_from=("sales",))) == project / "sales"
     assert place(Origin(folder="absent")) == place(Origin(folder="/tmp")) == project
     assert folder_on_worker(Origin(folder="sales"), project, is_local=False).checks_inputs
-
-
-def test_a_redeployed_flow_of_an_earlier_release_keeps_writing_its_files(project):
-    origin = Origin(folder="sales").after(Origin())
-    assert folder_on_worker(origin, project, is_local=True).former == {project: ANY_ACCESS}
 
 
 def test_a_worker_that_ignores_folders_is_never_used_silently():

@@ -105,7 +105,12 @@ def test_a_canvas_deploys_schedules_and_shows_what_became_of_it(client: Client) 
     # 4. what is scheduled is the flow as it is drawn
     assert browser.ask("hosting.file") == "plant.flow.json"
     job = browser.ask("hosting.schedule", cron="0 6 * * *", timezone="Europe/Oslo")
-    assert job["trigger"] == {"kind": "cron", "cron": "0 6 * * *", "timezone": "Europe/Oslo"}
+    assert job["trigger"] == {
+        "kind": "cron",
+        "cron": "0 6 * * *",
+        "timezone": "Europe/Oslo",
+        "parameter": "",
+    }
     job = browser.ask("hosting.schedule", every_s=86_400, timezone="UTC")
     assert (job["trigger"]["kind"], job["trigger"]["every_s"]) == ("interval", 86_400)
     assert "changed" in Path("plant.flow.json").read_text("utf-8")

@@ -22,7 +22,7 @@ async def test_a_store_that_cannot_be_written_is_reported_without_writing_to_it(
         Broker(port, tmp_path),
         run_platform(tmp_path, cluster={"workers": 1}) as platform,
     ):
-        service, database = platform.deployments, platform.store._database
+        service, database = platform.deployments, platform.store.database
 
         def condition():
             return service.describe("count")["condition"]

@@ -129,10 +129,11 @@ assert functions() == originals
 
 @pytest.fixture
 def root(tmp_path):
-    """Return a folder with two subfolders; only the patched `open` finds t.txt from those."""
-    (tmp_path / "t.txt").write_text("!")
+    """Return a folder with two subfolders, which have another t.txt than itself."""
+    (tmp_path / "t.txt").write_text("root")
     for name in ("a", "b"):
         (tmp_path / name).mkdir()
+        (tmp_path / name / "t.txt").write_text("!")
         (tmp_path / name / "helpers.py").write_text(f"PLACE = {name!r}\n")
     return tmp_path
 
@@ -194,7 +195,7 @@ def patched():
 
 PROBE = '''
 import sys, rates
-assert open("t.txt").read() == "!" and rates.VAT == 2
+assert open("t.txt").read() == "root" and rates.VAT == 2
 return {"payload": sys.modules["__main__"].patched()}
 '''
 built = vgd.Flow()

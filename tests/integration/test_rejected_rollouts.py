@@ -63,7 +63,7 @@ def test_a_job_that_follows_its_rollout_gets_the_verdict_a_warning_and_an_alert(
         assert alerts == ["The rollout of quality has rolled back revision 2."]
 
         # a new revision ends the alert, and a later rollback by a user is no rejection
-        assert "warning" not in run_job(client, tmp_path / "fix.ipynb", 'deploy(2, "at-once")')
+        assert not run_job(client, tmp_path / "fix.ipynb", 'deploy(2, "at-once")')["warning"]
         client.rollback("quality", 1)
         wait_until(lambda: not rejections(client))
 
@@ -72,7 +72,7 @@ def test_a_finished_run_gets_the_warning_also_from_the_next_server(tmp_path):
     code = 'deploy(1, "at-once")\ndeploy("-100 if os.path.exists(\'worse\') else 1")'
     with always_up(tmp_path) as served, Client(served.api, TOKEN) as client:
         run = run_job(client, tmp_path / "nightly.ipynb", code)
-        assert "warning" not in run
+        assert not run["warning"]
     with always_up(tmp_path) as served, Client(served.api, TOKEN) as client:
         (tmp_path / "worse").touch()
         warning = wait_until(lambda: client.runs(run["job"])[0].get("warning"))

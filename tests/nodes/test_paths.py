@@ -81,9 +81,9 @@ class Recording(RunFolder):
         super().__init__(path)
         self.names = []
 
-    def locate(self, name, access="read"):
+    def locate(self, name):
         self.names.append(name)
-        return super().locate(name, access)
+        return super().locate(name)
 
 
 @pytest.mark.asyncio

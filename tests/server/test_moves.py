@@ -115,7 +115,7 @@ async def test_deployments_follow_their_notebooks_and_their_source(
     deployment = await call("GET", "/deployments/{name}", name="w")
     assert (deployment["source"], deployment["desired"]) == ("v.flow.json", "stopped")
     revision = await call("GET", "/deployments/{name}/revisions/{revision}", name="w", revision=1)
-    assert revision["flow"][1]["notebook"] == "sub/b.ipynb"
+    assert (deployment["folder"], revision["flow"][1]["notebook"]) == ("sub", "b.ipynb")
 
 
 async def test_the_file_ids_of_open_documents_follow_their_folder(

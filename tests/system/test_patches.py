@@ -37,7 +37,7 @@ def test_a_later_patch_of_other_code_stays_and_works(scope, monkeypatch, tmp_pat
     original = io.open
     monkeypatch.setattr(builtins, "open", builtins.open)  # restores it after the test
     with scope:
-        scope.apply(patches.redirected_open, lambda name, mode: name)
+        scope.apply(patches.redirected_open, lambda name: name)
         ours = builtins.open
         builtins.open = later = lambda *arguments, **named: ours(*arguments, **named)
     assert (builtins.open, io.open) == (later, original)

@@ -7,16 +7,12 @@ even when several deployments share a worker.
 
 Where threads cannot have their own directory, `open` resolves relative paths instead, and other
 file operations on relative paths are refused.
-
-Earlier releases started paths at the process's working directory. That is a *former* folder of the
-run: a path that exists only there is still used, with a warning.
 """
 
-# ruff: noqa: PTH112, PTH113, PTH117, PTH118, PTH120, PTH121, PTH207 - names stay as typed
+# ruff: noqa: PTH112, PTH117, PTH118, PTH207 - names stay as typed
 
 import asyncio
 import contextlib
-import copy
 import functools
 import glob
 import inspect
@@ -24,7 +20,7 @@ import logging
 import os
 import pickle
 import sys
-from collections.abc import Callable, Coroutine, Generator, Iterable, Iterator, Mapping
+from collections.abc import Callable, Coroutine, Generator, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from importlib.util import find_spec
 from pathlib import Path
@@ -47,13 +43,9 @@ from vgd_kernel.engine.shared_modules import LoadedModules, shared_modules
 from vgd_kernel.model.errors import FlowError, Problem
 from vgd_kernel.system import patches, posix, thread_directory
 from vgd_kernel.system.host import HAS_PROCFS
-from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, Access, CallableT, current
+from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, CallableT, current
 
 ResultT = TypeVar("ResultT")
-
-READING: tuple[Access, ...] = ("read",)
-APPENDING: tuple[Access, ...] = ("read", "append")
-ANY_ACCESS: tuple[Access, ...] = ("read", "append", "write")
 
 MAX_WARNINGS = 100
 """Warnings per run; paths from messages could otherwise flood the log."""
@@ -66,14 +58,10 @@ class RunFolder:
 
     Attributes:
         path: The folder; absolute.
-        former: Folders where its paths started before, each with the access that continues there.
         checks_inputs: Report the files that nodes need and that are missing, before they start.
         modules: What the run has imported from the folder; None before its first Python code.
         aliases: Their entries in `sys.modules`.
         deployed_s: When the flow was deployed, to report modules that changed since; else 0.
-        created: Normalized names of the files that the flow creates and adds to. Nodes that only
-            read one of them look for it in the same place as the node that writes it.
-        notices: By name, the paths that were resolved and involve a former folder.
         is_used: A node has asked for a relative path.
         on_warning: Writes a warning to the run's log; called from any thread.
         label: Names the run for ``mark``.
@@ -83,7 +71,6 @@ class RunFolder:
     def __init__(
         self,
         path: Path,
-        former: Mapping[Path, tuple[Access, ...]] | None = None,
         *,
         on_workers: str = os.curdir,
         checks_inputs: bool = False,
@@ -97,13 +84,10 @@ class RunFolder:
         module objects as the rest of the process, and warnings also go to Python's logging.
         """
         self.path = path
-        self.former = {place: access for place, access in (former or {}).items() if place != path}
         self.checks_inputs = checks_inputs
         self.modules: FolderModules | None = None
         self.aliases = Aliases()
         self.deployed_s = 0.0
-        self.created: frozenset[str] = frozenset()
-        self.notices: dict[str, Problem] = {}
         self.is_used = False
         self._was_missing = False
         self._is_held = False
@@ -114,20 +98,20 @@ class RunFolder:
         self._on_workers = on_workers
         self._directory = self._home = str(path)
         self._outside = thread_directory.directory()
-        self._descriptors: dict[Path, int] = {}
+        self._descriptor: int | None = None
         self._warned: set[str] = set()
         self._id = os.urandom(8).hex()
         is_on_path = shares_modules and any(Path(e).resolve() == path for e in sys.path)
         # with a helpers.py in both folders, the process's may be the wrong one
-        twins = (place / file.name for place in self.former for file in path.glob("*.py"))
+        others = {Path(self._outside)} - {path}
+        twins = (place / file.name for place in others for file in path.glob("*.py"))
         self._is_shared = is_on_path and not any(map(Path.exists, twins))
 
     @classmethod
     def of_file(cls, file: Path | None, *, shares_modules: bool = False) -> Self:
         """Return the folder for running a flow file here; the working directory without a file."""
-        here = Path.cwd()
-        folder = here if file is None else file.parent.resolve()
-        return cls(folder, {here: APPENDING}, shares_modules=shares_modules)
+        folder = Path.cwd() if file is None else file.parent.resolve()
+        return cls(folder, shares_modules=shares_modules)
 
     @property
     def directory(self) -> Path:
@@ -135,7 +119,7 @@ class RunFolder:
 
     def can_continue_as(self, other: RunFolder) -> bool:
         """Return whether relative paths resolve the same way in another folder."""
-        return not self._was_missing and (self.path, self.former) == (other.path, other.former)
+        return not self._was_missing and self.path == other.path
 
     def absence(self) -> str:
         """Return an error message if the folder does not exist, and otherwise an empty string."""
@@ -148,29 +132,25 @@ class RunFolder:
         )
 
     def hold(self) -> None:
-        """Keep track of the folders until `close`, so that a run survives ``mv`` in a shell."""
+        """Keep track of the folder until `close`, so that a run survives ``mv`` in a shell."""
         self._is_held = True
-        if not HAS_PROCFS:
-            return
-        for place in (self.path, *self.former):
+        if HAS_PROCFS:
             with contextlib.suppress(OSError):
-                self._descriptors[place] = os.open(place, posix.O_PATH | posix.O_DIRECTORY)
+                self._descriptor = os.open(self.path, posix.O_PATH | posix.O_DIRECTORY)
 
     def _follow_move(self) -> bool:
         """If the folder has moved, continue at its new location and return True."""
-        descriptors, before = self._descriptors, self.path
-        if before not in descriptors or os.path.isdir(before):
+        descriptor, before = self._descriptor, self.path
+        if descriptor is None or os.path.isdir(before):
             return False
         try:
-            now = {old: Path(f"/proc/self/fd/{fd}").readlink() for old, fd in descriptors.items()}
+            now = Path(f"/proc/self/fd/{descriptor}").readlink()
         except OSError:
             return False
-        if not now[before].is_dir():  # it was deleted
+        if not now.is_dir():  # it was deleted
             return False
-        self._descriptors = {now[old]: fd for old, fd in descriptors.items()}
-        self.path = now[before]
-        self.former = {now.get(old, old): access for old, access in self.former.items()}
-        self._directory = self._home = str(now.get(Path(self._home), self._home))
+        self.path = now
+        self._directory = self._home = str(now)
         if self.modules is not None:
             self.modules.move(now)
         self.warn(
@@ -182,89 +162,13 @@ class RunFolder:
 
     # paths
 
-    def locate(self, name: str, access: Access = "read") -> str:
+    def locate(self, name: str) -> str:
         if not name or os.path.isabs(name):
             return name
         self.is_used = True
         if absence := self.absence():  # neither use another folder's file nor recreate the folder
             raise FlowError(absence)
-        place = self._place_of(name, access, self.former) if self.former else self.path
-        if place != self.path:
-            self._notice(
-                name, f"{name} is not in the flow's folder {self.path}, so {place / name} is used"
-            )
-        return os.path.join(place, name)
-
-    def _place_of(self, name: str, access: Access, former: Mapping[Path, Iterable[Access]]) -> Path:
-        if exists(self.path, name):
-            self.warn_if_in_both(name)
-            return self.path
-        if access == "read" and os.path.normpath(name) in self.created:
-            access = "append"
-        parent = os.path.dirname(name)
-        for place, allowed in former.items():
-            # such as sales/t.csv in a flow in sales/
-            is_ours = Path(os.path.normpath(place / name)).is_relative_to(self.path)
-            if exists(place, name):
-                if is_ours or access in allowed:
-                    return place
-                if "append" not in allowed or exists(self.path, parent):
-                    self._notice(
-                        name,
-                        f"{name} is written to the flow's folder {self.path}, and the existing "
-                        f"{place / name} is not {'updated' if access == 'write' else 'used'}",
-                        "If you meant that file, use its absolute path.",
-                        "only one file with that name",
-                    )
-            is_only_parent = not exists(self.path, parent) and exists(place, parent)
-            if parent and is_only_parent and (is_ours or "append" in allowed):
-                return place
-        return self.path
-
-    def for_code(self, paths: Iterable[tuple[str, Access]], *, former: str = "") -> RunFolder:
-        earlier = {Path(former): ANY_ACCESS} if former else self.former
-        relative = [each for each in paths if each[0] and not os.path.isabs(each[0])]
-        self.is_used |= bool(relative)
-        for name, _ in relative:
-            self.warn_if_in_both(name)
-        if self.absence() or not earlier or any(exists(self.path, name) for name, _ in relative):
-            return self
-        for name, access in relative:
-            if (place := self._place_of(name, access, earlier)) != self.path:
-                self._notice(
-                    name,
-                    f"{name} is not in the flow's folder {self.path}, so the code that uses it "
-                    f"runs in {place}",
-                )
-                self.python_names()  # both have the same modules
-                moved = copy.copy(self)
-                moved._descriptors = {}
-                moved._directory = moved._home = str(place)
-                return moved
-        return self
-
-    def warn_if_in_both(self, name: str) -> None:
-        """Warn if a file of the folder hides one in a folder where the deployment ran before."""
-        for place, allowed in self.former.items():
-            old, own = os.path.join(place, name), os.path.join(self.path, name)
-            is_in_both = allowed == ANY_ACCESS and os.path.isfile(old) and os.path.isfile(own)
-            if is_in_both and not os.path.samefile(old, own):
-                self.warn(
-                    f"{name} exists in both the flow's folder and {place}, where the deployment "
-                    f"ran before. {own} is used; to use the other file, specify its absolute path."
-                )
-
-    def _notice(
-        self,
-        name: str,
-        seen: str,
-        action: str = "Move the file or change the path.",
-        expected: str = "the file next to the flow",
-    ) -> None:
-        problem = file_problem(seen, expected, action)
-        if len(self.notices) < MAX_WARNINGS:
-            self.notices.setdefault(name, problem)
-        self.warn(f"{seen}. Relative paths are resolved from the flow's folder. {action}")
+        return os.path.join(self.path, name)
 
     def warn(self, text: str) -> None:
         """Log a warning once."""
@@ -362,7 +266,7 @@ class RunFolder:
     def prepare_code(self) -> None:
         """Apply the patches for code that opens files or imports modules by itself."""
         is_enterable = self.is_enterable
-        if self.former or not is_enterable:
+        if self._home != self._outside or not is_enterable:  # `locate` refuses a missing folder
             patches.runs.apply(patches.redirected_open, _path_to_open)
         if not is_enterable:
             patches.runs.apply(patches.audit_hook, _refuse_relative_paths)
@@ -373,16 +277,12 @@ class RunFolder:
             patches.runs.apply(patches.spawn_search_path, path_for_child)
             separate_joblib()
 
-    def path_to_open(self, name: str, mode: str) -> str:
+    def path_to_open(self, name: str) -> str:
         if self._directory != self._home:  # the code has changed its directory
             return name
         if name in sys.path:  # `importlib.metadata` tries to open each entry as an archive
             return os.path.join(self._outside, name)
-        if "a" in mode or ("r" in mode and "+" in mode):
-            path = self.locate(name, "append")
-        else:
-            path = self.locate(name, "read" if "r" in mode else "write")
-        here = thread_directory.directory()
+        path, here = self.locate(name), thread_directory.directory()
         has_moved = here != self._home and thread_directory.is_supported()
         return name if has_moved or path == os.path.join(here, name) else path
 
@@ -395,7 +295,7 @@ class RunFolder:
             with patches.runs:
                 self.prepare_code()  # first for `open`, which the run's built-ins copy
                 self.modules = FolderModules(
-                    [self.path, *self.former], self.aliases, self.warn, self.check_age
+                    self.path, Path(self._outside), self.aliases, self.warn, self.check_age
                 )
             self.prepare_code()
         return {"__builtins__": self.modules.builtins}
@@ -452,12 +352,11 @@ class RunFolder:
         if self._is_shared:
             shared_modules(self.path).refresh(self.warn)
         anchor_relative_entries(Path(self._outside))
-        own = {self.path} if self._is_shared else {self.path, *self.former}
         if self._prints_warnings:
             loaded = LoadedModules()
             for entry in sys.path:
                 place = Path(self._outside, entry)  # not resolved, like the paths of its modules
-                if not is_installation(str(place)) and place.resolve() not in own:
+                if not is_installation(str(place)) and place.resolve() != self.path:
                     shared_modules(place).warn_of_edits(loaded, self.warn)
         if loop.get_task_factory() is None:
             loop.set_task_factory(_create_task)
@@ -465,42 +364,27 @@ class RunFolder:
 
     def close(self) -> None:
         self._is_held = False
-        while self._descriptors:
-            os.close(self._descriptors.popitem()[1])
+        descriptor, self._descriptor = self._descriptor, None
+        if descriptor is not None:
+            os.close(descriptor)
 
     # other processes
 
     def portable(self, work: bytes, *, is_remote: bool) -> bytes:
         import cloudpickle  # type: ignore[import-untyped]  # it has no types
 
-        former = {str(place): access for place, access in self.former.items()}
         place = (
-            self._id, str(self.path), self._directory, tuple(former.items()), self._on_workers,
+            self._id, str(self.path), self._directory, self._outside, self._on_workers,
             self._is_shared, is_remote,
         )  # fmt: skip
         loaded: list[Any] = []
 
-        def perform(value: Any) -> Any:  # pickled by value, so a worker of release 0.2.0 can run it
-            import os
-            import pickle
-
+        def perform(value: Any) -> Any:
             if not loaded:
-                try:
-                    from vgd_kernel.engine.folder import load_portable
-                except ImportError:
-                    if former and os.path.isdir(place[1]) and not os.path.samefile(place[1], "."):
-                        raise RuntimeError(
-                            f"This Dask worker is too old to run code in the folder {place[1]}. "
-                            "Upgrade it, or start it in that folder."
-                        ) from None
-                    loaded.append(pickle.loads(work))  # noqa: S301 - from our own client
-                else:
-                    loaded.append(load_portable(work, *place))
+                loaded.append(load_portable(work, *place))
             return loaded[0](value)
 
         def folder() -> RunFolder:
-            from vgd_kernel.engine.folder import _folder_of_run
-
             return _folder_of_run(*place)
 
         vars(perform)["folder"] = folder
@@ -530,18 +414,18 @@ def _folder_of_run(
     run: str,
     path: str,
     directory: str,
-    former: tuple[tuple[str, tuple[Access, ...]], ...],
+    outside: str,
     on_workers: str,
     is_shared: bool,
     is_remote: bool,
 ) -> RunFolder:
     """Return one folder for all nodes of a run; ``run`` is only part of the cache key."""
-    here, earlier = Path.cwd(), {Path(place): access for place, access in former}
     if is_remote and not (on_workers and os.path.isdir(path)):
-        own = here / on_workers
-        return RunFolder(own if own.is_dir() else here, {here: APPENDING})
-    earlier = {here: APPENDING, **earlier} if is_remote else earlier
-    folder = RunFolder(Path(path), earlier, shares_modules=is_shared and not is_remote)
+        own = Path.cwd() / on_workers
+        return RunFolder(own if own.is_dir() else Path.cwd())
+    folder = RunFolder(Path(path), shares_modules=is_shared and not is_remote)
+    if not is_remote:  # this process may still be in the folder of another run
+        folder._outside = outside
     folder._directory = folder._home = directory
     return folder
 
@@ -627,9 +511,9 @@ class _Executor(ThreadPoolExecutor):
         return super().submit(call)
 
 
-def _path_to_open(name: str, mode: str) -> str:
+def _path_to_open(name: str) -> str:
     folder = current.folder
-    return folder.path_to_open(name, mode) if isinstance(folder, RunFolder) else name
+    return folder.path_to_open(name) if isinstance(folder, RunFolder) else name
 
 
 _DIR_FD_AT = {"os.mkdir": 2, "os.remove": 1, "os.rmdir": 1, "os.rename": 2}

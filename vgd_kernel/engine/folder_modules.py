@@ -118,13 +118,14 @@ class SearchPath:
     Attributes:
         first: The project folders that the code has put before the process's entries.
         last: Its other project folders.
+        folder: The flow's folder.
+        home: The process's own working directory.
     """
 
-    def __init__(self, folders: Sequence[Path]) -> None:
-        self.folders = folders
+    def __init__(self, folder: Path, home: Path) -> None:
+        self.folder, self.home = folder, home
         self.first: list[Path] = []
         self.last: list[Path] = []
-        self.home = Path(folders[1] if len(folders) > 1 else thread_directory.directory())
         self._initial = self.of_process()
         self._seen = self._initial.copy()
         self.sys = _RunSys("sys")
@@ -147,7 +148,7 @@ class SearchPath:
             if rest and entry == rest[0]:
                 is_first = False
                 del rest[0]
-            elif self.is_in_project(path := Path(os.path.normpath(self.folders[0] / entry))):
+            elif self.is_in_project(path := Path(os.path.normpath(self.folder / entry))):
                 (first if is_first else last).append(path)
             elif str(path) not in sys.path:
                 sys.path.insert(0 if is_first else len(sys.path), str(path))
@@ -158,14 +159,14 @@ class SearchPath:
         """Return whether a folder has the user's own code; packages load once for each process."""
         if _is_pythons(str(path), sys.prefix, sys.base_prefix):
             return False
-        roots = (self.folders[0].parent, *self.folders[1:])
-        is_near = path in self.folders[0].parents or any(map(path.is_relative_to, roots))
+        roots = (self.folder.parent, self.home)
+        is_near = path in self.folder.parents or any(map(path.is_relative_to, roots))
         return is_near and not path.is_file() and not is_installation(str(path))
 
     def for_child(self) -> list[str]:
         """Return the `sys.path` with which another process finds the run's modules."""
         installed = list(filter(is_installation, sys.path))
-        own = (self.folders[0], *self.last, *self.folders[1:])
+        own = (self.folder, *self.last)
         return list(dict.fromkeys(map(str, (*self.first, *installed, *own, *self.of_process()))))
 
 
@@ -195,7 +196,8 @@ class FolderModules:
 
     def __init__(
         self,
-        folders: Sequence[Path],
+        folder: Path,
+        home: Path,
         aliases: Aliases,
         warn: Callable[[str], None],
         on_import: Callable[[Path, float], object],
@@ -203,13 +205,13 @@ class FolderModules:
         """Create an empty set of modules.
 
         Args:
-            folders: The flow's folder followed by its former ones.
+            home: The process's own working directory.
             on_import: Gets each source file that is imported, and its modification time.
         """
         self._on_import = on_import
-        self._folders, self.aliases = folders, aliases
+        self._folder, self.aliases = folder, aliases
         aliases.modules = self
-        self.search_path = SearchPath(folders)
+        self.search_path = SearchPath(folder, home)
         self._warn = warn
         self._lock = threading.RLock()
         self._homes: dict[str, Path | None] = {}
@@ -219,9 +221,9 @@ class FolderModules:
         self.builtins = {**vars(builtins), "__import__": self._import}
         on_path = filter(self.search_path.is_in_project, map(Path, self.search_path.of_process()))
         loaded = LoadedModules()
-        for other in {*folders[1:], *on_path}:  # the user may have imported a module of that name
+        for other in ({home} - {folder}).union(on_path):  # the user may have imported a namesake
             for name in loaded.imported_from(other):
-                if any(stamp_of(folders[0] / (name.partition(".")[0] + s)) for s in ("", ".py")):
+                if any(stamp_of(folder / (name.partition(".")[0] + s)) for s in ("", ".py")):
                     aliases.publish(name)
 
     def loaded(self) -> list[str]:
@@ -231,7 +233,7 @@ class FolderModules:
         return self._modules.get(name)
 
     def is_in(self, directory: str) -> bool:
-        return directory == str(self._folders[0])
+        return directory == str(self._folder)
 
     def refresh(self) -> None:
         """Follow changes of the run's `sys.path`."""
@@ -251,11 +253,11 @@ class FolderModules:
     def _home_of(self, name: str) -> Path | None:
         if name in sys.stdlib_module_names or name == "vgd_kernel" or not name.isidentifier():
             return None
-        own = self._folders[0]
+        own = self._folder
         self._stamp((own / f"{name}.py", own / name / "__init__.py"))  # it may be added later
         suffixes = ("", *machinery.all_suffixes())
         first, last = self.search_path.first, self.search_path.last
-        places = (*first, own, *last, *self._folders[1:])
+        places = (*first, own, *last)
         homes = (h for h in places if any(stamp_of(h / (name + s)) for s in suffixes))
         specs = [(home, spec) for home in homes if (spec := _find(name, [str(home)]))]
         if not specs:
@@ -272,28 +274,18 @@ class FolderModules:
             return None
         if not own.is_dir():
             return own  # the import fails, instead of taking another flow's module
-        if home / name == own and home not in (*first, *last):
-            self._warn(
-                f"{name} is the flow's own folder, so its modules are imported as copies without "
-                f"your changes at run time. Import them without the prefix {name}."
-            )
-        elif home in self._folders[1:] and home not in (*first, *last):
-            self._warn(
-                f"The module {name} is not in the flow's folder {own}, so it is imported from "
-                f"{home}, as a copy without your changes at run time. Move it next to the flow."
-            )
         return home
 
     def _is_hidden(self, spec: machinery.ModuleSpec, home: Path) -> bool:
         """Return whether a module of the process takes precedence over the one in a folder."""
         name, added = spec.name, {*self.search_path.first, *self.search_path.last}
-        own = {*self._folders, *added}
+        own = {self._folder, *added}
         others = [
             e for e in self.search_path.of_process() if e and not {Path(e), Path(e).resolve()} & own
         ]
         if home in added:
             others = list(filter(is_installation, others))
-        elif home == self._folders[0] and spec.loader is not None:
+        elif home == self._folder and spec.loader is not None:
             others = [e for e in others if not self.search_path.is_in_project(Path(e))]
         finders = (each for each in sys.meta_path if each not in (RunFinder, machinery.PathFinder))
         return machinery.PathFinder.find_spec(name, others) is not None or any(
@@ -318,7 +310,7 @@ class FolderModules:
             module = builtins.__import__(name, globals, locals, fromlist or (), level)
             if (
                 len(sys.modules) != count
-                and len(self._folders) > 1
+                and self._folder != self.search_path.home
                 and thread_directory.is_supported()
             ):
                 patches.make_library_paths_absolute()
@@ -384,7 +376,7 @@ class FolderModules:
     def track(self, names: Iterable[str]) -> None:
         """Let `has_changed` cover modules that are imported elsewhere, and those beside them."""
         for name in filter(self.has, names):
-            home = self._homes[name] or self._folders[0]
+            home = self._homes[name] or self._folder
             packages = {home / name, *(file.parent for file in home.glob("*/__init__.py"))}
             self._stamp(home.glob("*.py"))
             self._stamp(file for package in packages for file in package.rglob("*.py"))
@@ -407,11 +399,10 @@ class FolderModules:
             if stamp and (file == home / f"{name}.py" or file.is_relative_to(home / name))
         }
 
-    def move(self, places: Mapping[Path, Path]) -> None:
-        """Look for further modules in the new locations of folders."""
-        self._folders = [places.get(folder, folder) for folder in self._folders]
-        self.search_path.folders = self._folders
-        self._homes = {name: home and places.get(home, home) for name, home in self._homes.items()}
+    def move(self, folder: Path) -> None:
+        """Look for further modules in the folder's new location."""
+        self._homes = {n: folder if at == self._folder else at for n, at in self._homes.items()}
+        self._folder = self.search_path.folder = folder
 
 
 def _absolute_name(name: str, globals: Mapping[str, Any] | None, level: int) -> str:

@@ -1,8 +1,4 @@
-"""Makes a flow's folder its nodes' working directory, and locates their input and output files.
-
-It reports problems with the input files. A *former* folder is one from which earlier releases
-resolved paths; see `vgd_kernel.engine.folder`.
-"""
+"""Makes a flow's folder its nodes' working directory, and reports missing input files."""
 
 import asyncio
 import contextlib
@@ -33,12 +29,15 @@ _SHARED_POOL = re.compile(r"\bduckdb\.(?!connect\b)\w+(?=\()")
 
 
 class FolderUse:
-    """Runs nodes in the flow's folder, as soon as one of them may open files directly."""
+    """Runs nodes in the flow's folder, as soon as one of them may open files directly.
+
+    Attributes:
+        problems: Warnings about files that are missing or have changed.
+    """
 
     def __init__(self, folder: RunFolder | None, warn: Callable[[str], None]) -> None:
         """``warn`` logs a warning, and is called on the run's loop."""
-        self._problems: tuple[Problem, ...] = ()
-        self._reported: set[str] = set()
+        self.problems: tuple[Problem, ...] = ()
         self._folder = folder
         self._entered: RunFolder | None = None
         self._holds_patches = False
@@ -48,13 +47,6 @@ class FolderUse:
         if folder is not None:
             folder.on_warning = self._warn_from_any_thread
             folder.hold()
-
-    @property
-    def problems(self) -> tuple[Problem, ...]:
-        """Warnings about files that are missing, changed, or used outside the folder."""
-        # The notices are copied, because the threads of nodes may add to them.
-        notices = {} if self._folder is None else self._folder.notices.copy()
-        return (*self._problems, *(notices[n] for n in notices if n not in self._reported))
 
     def _warn_from_any_thread(self, text: str) -> None:
         if threading.current_thread() is self._thread:
@@ -77,7 +69,7 @@ class FolderUse:
         if self._entered is None and any(config.uses_folder() for config in configs.values()):
             self._entered = folder
             folder.begin(self._loop)
-        self._problems, self._reported = (), set()
+        self.problems = ()
         if absence := folder.absence():
             folder.warn(absence)
             return
@@ -87,15 +79,13 @@ class FolderUse:
             _warn_of_shared_pools(folder, plan)
         for name in _needed_modules(config for config in configs.values() if config.uses_folder()):
             folder.warn_if_shadowed(name)
-        if folder.former:
-            _locate_outputs(folder, plan)
-        if folder.checks_inputs or folder.former:
-            self._problems = tuple(self._check_inputs(folder, plan, with_modules=own is None))
+        if folder.checks_inputs:
+            self.problems = tuple(self._check_inputs(folder, plan, with_modules=own is None))
         if own is None and folder.deployed_s and folder.modules is not None:
             for name in dict.fromkeys(_needed_modules(configs.values())):
                 for version in folder.modules.versions(name).items():
                     if problem := folder.check_age(*version):
-                        self._problems += (problem,)
+                        self.problems += (problem,)
 
     def faults(self) -> tuple[Fault, ...]:
         """Return a fault of the whole flow if it uses files or code and its folder is gone."""
@@ -110,36 +100,33 @@ class FolderUse:
     def _check_inputs(
         self, folder: RunFolder, plan: Plan, *, with_modules: bool
     ) -> Iterator[Problem]:
-        for id, node in plan.nodes.items():
-            if not node.config:
+        files = [
+            (id, needed)
+            for id, node in plan.nodes.items()
+            if node.config
+            for needed in dict.fromkeys(node.config.input_files())
+        ]
+        # A file that the flow writes need not exist yet.
+        created = {os.path.normpath(each.name) for _, each in files if each.access == "append"}
+        for id, needed in files:
+            if needed.is_template or (needed.is_module and not with_modules):
                 continue
-            for needed in dict.fromkeys(node.config.input_files()):
-                if needed.is_template or (needed.is_module and not with_modules):
-                    continue
-                folder.warn_if_in_both(f"{needed.name}.py" if needed.is_module else needed.name)
-                # A file that the flow writes need not exist yet.
-                if needed.access != "read" or os.path.normpath(needed.name) in folder.created:
-                    continue
-                place = next((p for p in (folder.path, *folder.former) if _has(p, needed)), None)
-                if place == folder.path or (needed.is_module and _is_installed(needed.name)):
-                    continue
-                what = f"the module {needed.name}" if needed.is_module else needed.name
-                problem = partial(Problem, "warning", id, str(node.entry["type"]), "", code="file")
-                if place is not None:  # the log gets a warning when it is used
-                    self._reported.add(needed.name)
-                    yield problem(
-                        f"{what} is in {place} instead of the flow's folder {folder.path}",
-                        "the file next to the flow",
-                        "It is used from there. Move it or change the path.",
-                    )
-                elif folder.checks_inputs and not _may_be_written(needed, plan):
-                    missing = problem(
-                        f"{what} is missing from {folder.path} on {socket.gethostname()}",
-                        "the flow's files on the machine that runs it",
-                        "Copy it there, or run the flow on a worker that has it.",
-                    )
-                    self._warn(str(missing))
-                    yield missing
+            if needed.access != "read" or os.path.normpath(needed.name) in created:
+                continue
+            if has_input(folder.path, needed) or (needed.is_module and _is_installed(needed.name)):
+                continue
+            if _may_be_written(needed, plan):
+                continue
+            what = f"the module {needed.name}" if needed.is_module else needed.name
+            missing = Problem(
+                "warning", id, str(plan.nodes[id].entry["type"]), "",
+                f"{what} is missing from {folder.path} on {socket.gethostname()}",
+                "the flow's files on the machine that runs it",
+                "Copy it there, or run the flow on a worker that has it.",
+                code="file",
+            )  # fmt: skip
+            self._warn(str(missing))
+            yield missing
 
     def around(self, function: Callable[..., ResultT]) -> Callable[..., ResultT]:
         """Return a function that runs in the folder; without a folder, the function itself."""
@@ -203,20 +190,8 @@ def _warn_of_shared_pools(folder: RunFolder, plan: Plan) -> None:
             )
 
 
-def _locate_outputs(folder: RunFolder, plan: Plan) -> None:
-    """Resolve the files that nodes write, and drop the notices that no longer apply."""
-    configs = (node.config for node in plan.nodes.values() if node.config is not None)
-    outputs = [each for config in configs for each in config.input_files() if each.access != "read"]
-    folder.created = frozenset(os.path.normpath(o.name) for o in outputs if o.access == "append")
-    for name in tuple(folder.notices):
-        is_mentioned = any(_mentions(node.entry, name) for node in plan.nodes.values())
-        if exists(folder.path, name) or not is_mentioned:
-            del folder.notices[name]
-    for output in outputs:
-        folder.locate(output.name, output.access)
-
-
-def _has(place: Path, needed: Input) -> bool:
+def has_input(place: Path, needed: Input) -> bool:
+    """Return whether a folder has a file, a match of a pattern, or a module."""
     if needed.is_module:
         return exists(place, f"{needed.name}.py") or exists(place, needed.name)
     return exists(place, os.path.expanduser(needed.name))  # noqa: PTH111 - never raises

@@ -300,7 +300,7 @@ class Run:
         if folder is not None and folder.label and folder.modules is not None:
             nodes = (self._nodes[id] for id in ids if id in self._nodes)
             missing = self._components.reports.readiness.missing_modules
-            missing.predict(nodes, (folder.path, *folder.former), self._starter.installation)
+            missing.predict(nodes, folder.path, self._starter.installation)
 
     async def deploy(
         self, document: FlowDocument, kind: DeployKind = "full", *, strict: bool | None = None

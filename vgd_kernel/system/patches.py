@@ -113,10 +113,10 @@ def _replaced_function(owner: object, name: str, replacement: object) -> Iterato
 
 
 @contextmanager
-def redirected_open(resolve: Callable[[str, str], str]) -> Iterator[None]:
-    """Pass the relative paths of `open` and `io.open`, with the mode, through a function.
+def redirected_open(resolve: Callable[[str], str]) -> Iterator[None]:
+    """Pass the relative paths of `open` and `io.open` through a function.
 
-    Condition: a run's paths have a fallback folder, or threads cannot have their own working
+    Condition: a run's folder is not the process's, or threads cannot have their own working
     directory. Reason: pandas and pathlib call `open` themselves, and it has no hook.
     """
 
@@ -125,7 +125,7 @@ def redirected_open(resolve: Callable[[str, str], str]) -> Iterator[None]:
     ) -> Any:
         is_path = isinstance(file, str | os.PathLike) and not named.get("opener")
         if is_path and isinstance(name := os.fspath(file), str) and not os.path.isabs(name):  # noqa: PTH117
-            path = resolve(name, mode)
+            path = resolve(name)
             file = file if path == name else path
         return original(file, mode, *arguments, **named)
 

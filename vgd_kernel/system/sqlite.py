@@ -16,8 +16,8 @@ that differs is noticed.
 import sqlite3
 import threading
 import time
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import closing, contextmanager
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from typing import Any, Literal, NamedTuple, Protocol, cast
 
@@ -32,6 +32,9 @@ WAIT_S = 10
 
 ERASE = "PRAGMA secure_delete=ON"
 """A statement that changes no row; a replica that replays it calls `erase_old_content`."""
+
+DATA_VERSIONS = "CREATE TABLE data_version (kind TEXT PRIMARY KEY, version INTEGER NOT NULL) STRICT"
+"""The schema migration that `Database.migrate_data` needs."""
 
 _DISK_FAULTS = frozenset({sqlite3.SQLITE_FULL, sqlite3.SQLITE_IOERR, sqlite3.SQLITE_READONLY})
 
@@ -107,7 +110,7 @@ def lock(path: Path) -> sqlite3.Connection | None:
     """Lock a file until the connection closes or the process exits; None if it is locked.
 
     Unlike `vgd_kernel.system.files.lock_file` this works on Windows too, and it both excludes other
-    threads and is not inherited by forked children. Earlier releases take the same lock.
+    threads and is not inherited by forked children.
     """
     connection = connect(path, autocommit=True, wait_s=0)
     try:
@@ -261,6 +264,31 @@ class Database:
                         connection.execute(statement)
                     connection.execute(f"PRAGMA user_version={number + 1}")
 
+    def migrate_data[T](self, kind: str, steps: Sequence[Callable[[T], None]], subject: T) -> None:
+        """Run the numbered migrations of a kind of data that have not run on this file yet.
+
+        They are for what SQL cannot do, and need the table `DATA_VERSIONS`. A step commits by
+        itself and is repeated after an interruption, so it must be idempotent.
+
+        Raises:
+            PlatformError: A step has failed, or the data is of a newer VGD.
+        """
+        rows = self.read("SELECT version FROM data_version WHERE kind = ?", (kind,))
+        version = rows[0][0] if rows else 0
+        if version > len(steps):
+            raise PlatformError(
+                f"The {kind} in {self.path} were written by a newer VisualGridDev; upgrade this "
+                "installation."
+            )
+        for number, step in enumerate(steps[version:], version + 1):
+            step(subject)
+            with self.transaction() as connection:
+                connection.execute(
+                    "INSERT INTO data_version VALUES (?, ?) "
+                    "ON CONFLICT (kind) DO UPDATE SET version = max(version, excluded.version)",
+                    (kind, number),
+                )
+
     @contextmanager
     def transaction(self, *, local: bool = False) -> Iterator[sqlite3.Connection]:
         """Run statements in a transaction, which is rolled back if the block raises.
@@ -305,15 +333,21 @@ class Database:
                     ) from error
                 raise
 
-    def erase_old_content(self) -> bool:
-        """Call `erase_old_content` here and on the other servers; False if it must be repeated."""
+    def erase_old_content(self) -> None:
+        """Call `erase_old_content` here and on the other servers.
+
+        Raises:
+            PlatformError: It must be repeated.
+        """
         with self.transaction() as connection:
             connection.execute(ERASE)
-        with self._lock:
-            try:
-                return erase_old_content(self._connection)
-            except sqlite3.OperationalError:
-                return False
+        with self._lock, suppress(sqlite3.OperationalError):
+            if erase_old_content(self._connection):
+                return
+        raise PlatformError(
+            f"Old passwords cannot be erased from {self.path}, because it is in use or its disk is "
+            "full. Close other programs that read it, or free up disk space, and try again."
+        )
 
     def sequence_by(self, sequencer: Sequencer | None) -> None:
         """Replicate later transactions through a sequencer; None commits only locally."""

@@ -162,7 +162,7 @@ def test_an_agent_chains_jobs_and_repairs_a_late_load(platform, home):
         call(platform, "schedule_flow", path=f"{name}.flow.json", when="@daily", timezone="UTC")
     mart = call(platform, "schedule_flow", path="mart.flow.json", after=["orders", "payments"])
     assert mart["follows"] == ["orders", "payments"]
-    notify = [{"to": "log", "on": ["failure"]}]
+    notify = [{"to": "log", "on": ["failure"], "attach": [], "include_error": False}]
     assert call(platform, "set_notifications", job="mart", notify=notify)["notify"] == notify
 
     assert call(platform, "run_job", job="payments", due_time="2026-03-01")["state"] == "failed"
@@ -198,7 +198,9 @@ def test_an_agent_schedules_and_retries_a_notebook(platform, home):
     job = call(
         platform, "schedule_notebook", path="load.ipynb", when="1d", into="day", notify=notify
     )
-    assert job["notify"] == [{"to": "log", "on": ["failure", "recovery"]}]
+    assert job["notify"] == [
+        {"to": "log", "on": ["failure", "recovery"], "attach": [], "include_error": False}
+    ]
     assert call(platform, "run_job", job="load", due_time="2026-03-01")["state"] == "failed"
     (home / "2026-03-01.txt").touch()
     assert call(platform, "retry_run", job="load")["state"] == "succeeded"

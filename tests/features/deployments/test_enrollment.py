@@ -3,7 +3,6 @@
 import asyncio
 import base64
 import contextlib
-import json
 import shutil
 import time
 
@@ -169,16 +168,3 @@ async def test_a_retry_after_a_lost_answer_is_no_second_use(authority, tmp_path,
     authority.revoke(joined.name)
     with pytest.raises(PeerError, match="was revoked"):
         authority.redeem(base64.urlsafe_b64decode(invitation[:64])[:16], joined.request())
-
-
-@pytest.mark.asyncio
-async def test_the_ledger_stays_compatible_with_the_previous_release(authority, tmp_path):
-    token = authority.invite("edge-1", "worker")
-    authority.invite("meter", "worker", uses=2)
-    file = tmp_path / "authority" / "ledger.json"
-    ledger = json.loads(file.read_text())
-    assert list(map(list, ledger["invitations"])) == [["digest", "name", "role", "expires_s"]]
-    del ledger["enrollments"]
-    file.write_text(json.dumps(ledger))
-    async with opened(authority, tmp_path) as (address, _):
-        assert (await join(f"{token}@{address}", tmp_path / "a")).name == "edge-1"

@@ -32,7 +32,8 @@ def test_an_indented_ledger_is_written_back_whole():
     }
     ledger = Ledger.from_text(json.dumps(old, indent=1))
     assert [entry.state(3.0) for entry in ledger.issued] == ["revoked", "valid"]
-    assert json.loads(ledger.to_text()) == old
+    tokens = [token | {"uses": None, "keys": []}, *old.pop("enrollments")]
+    assert json.loads(ledger.to_text()) == old | {"invitations": tokens}
 
 
 def test_waves_without_the_list_of_failing_devices():

@@ -13,10 +13,10 @@ SALES = Origin("sales/a.flow.json", "sales")
 @pytest.mark.parametrize(
     ("old", "new", "expected"),
     [
-        ("sales", "2026/sales", Origin("2026/sales/a.flow.json", "2026/sales", (), ("sales",))),
+        ("sales", "2026/sales", Origin("2026/sales/a.flow.json", "2026/sales", ("sales",))),
         ("sales/a.flow.json", "sales/b.flow.json", Origin("sales/b.flow.json", "sales")),
-        ("sales/a.flow.json", "a.flow.json", Origin("a.flow.json", ".", ("sales",))),
-        ("sales", "/mnt/sales", Origin("/mnt/sales/a.flow.json", "/mnt/sales", (), ("sales",))),
+        ("sales/a.flow.json", "a.flow.json", Origin("a.flow.json", "sales")),
+        ("sales", "/mnt/sales", Origin("/mnt/sales/a.flow.json", "/mnt/sales", ("sales",))),
         ("sale", "other", SALES),
         ("sales/t.csv", "t.csv", SALES),
     ],
@@ -25,10 +25,3 @@ def test_an_origin_follows_a_move(old, new, expected):
     moved = SALES.moved(ROOT / old, ROOT / new, ROOT)
     assert moved == expected
     assert Origin.from_json(moved.to_json()) == moved
-
-
-def test_a_redeployed_flow_of_an_earlier_release_remembers_the_root_folder():
-    second = SALES.after(Origin())
-    assert second.former == (".",)
-    assert SALES.after(second).former == (".",)
-    assert Origin("copy/a.flow.json", "copy").after(second).former == ()

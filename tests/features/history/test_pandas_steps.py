@@ -51,7 +51,7 @@ def merge_of(nodes):
 
 async def test_two_runs_show_the_rows_that_a_merge_has_lost(jobs, jp_root_dir, shared, capsys):
     await jobs.add("sales.ipynb", notebook(READ, MERGE))
-    assert "record_pandas" not in await jobs.call("GET", "/jobs/{id}", id=jobs.id)
+    assert not (await jobs.call("GET", "/jobs/{id}", id=jobs.id))["record_pandas"]
     plain = await jobs.run()
     await jobs.call("PATCH", "/jobs/{id}", id=jobs.id, body={"record_pandas": True})
     first = await jobs.run()

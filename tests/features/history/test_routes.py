@@ -200,7 +200,7 @@ async def test_a_backfill_appends_again_only_for_a_due_time_that_succeeded(appen
 async def test_a_run_for_a_failed_due_time_appends_once_or_warns(appending, jp_root_dir):
     await appending("last", due_time=DUE)
     run, rows = await appending("last", due_time=DUE)
-    assert ("warning" in run, rows) == (False, ["1"])
+    assert (run["warning"], rows) == ("", ["1"])
     (jp_root_dir / "in.csv").write_text("n\n22\n")
     run, rows = await appending(due_time=DUE)
     assert (run["state"], "all.csv" in run["warning"], rows) == ("succeeded", True, ["1", "22"])

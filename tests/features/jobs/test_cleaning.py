@@ -10,13 +10,11 @@ def run(**fields):
     return JobRun(id="r", job="j", scheduled=0.0, **fields)
 
 
-def test_the_folder_of_a_run_goes_and_so_does_a_copy_of_before(tmp_path):
+def test_the_folder_of_a_run_goes(tmp_path):
     folder = tmp_path / "a" / "runs" / "x-1"
     folder.mkdir(parents=True)
     (folder / "x.ipynb").touch()
-    old = folder.with_name("x-0.ipynb")
-    old.touch()
-    remove_copies(tmp_path, [run(folder="a/runs/x-1"), run(output="a/runs/x-0.ipynb")])
+    remove_copies(tmp_path, [run(folder="a/runs/x-1")])
     assert list((tmp_path / "a" / "runs").iterdir()) == []
 
 

@@ -25,8 +25,8 @@ def disk(store, monkeypatch):
     monkeypatch.setattr("vgd_kernel.features.jobs.due_times.RETRY_S", 0.01)
 
     def fill(*, full):
-        pages = store._database.read("PRAGMA page_count")[0][0] if full else 1_000_000
-        store._database.read(f"PRAGMA max_page_count={pages}")
+        pages = store.database.read("PRAGMA page_count")[0][0] if full else 1_000_000
+        store.database.read(f"PRAGMA max_page_count={pages}")
 
     return fill
 

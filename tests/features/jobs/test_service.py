@@ -195,7 +195,6 @@ async def test_what_ran_when_the_server_stopped_runs_again_at_once(
     assert [ended[run.id].interruption for run in runs] == [
         "The server stopped during attempt 1. The run was restarted and may repeat work.", "",
     ]  # fmt: skip
-    assert "on_interrupt" not in job.model_dump(), "the previous release can read it"
 
 
 @pytest.mark.parametrize(

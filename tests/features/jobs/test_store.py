@@ -55,10 +55,10 @@ def test_a_due_time_is_taken_once_whoever_else_has_read_it(store):
 
 def test_what_is_due_is_found_without_looking_at_all_jobs(store):
     query = "SELECT body, due, had FROM scheduled_job WHERE due <= ? ORDER BY due LIMIT ?"
-    plan = str(store._database.read(f"EXPLAIN QUERY PLAN {query}", (1.0, 1)))
+    plan = str(store.database.read(f"EXPLAIN QUERY PLAN {query}", (1.0, 1)))
     assert "USING INDEX scheduled_job_by_due" in plan
     query = "SELECT body FROM scheduled_job WHERE json_extract(body, '$.trigger.job') = ?"
-    plan = str(store._database.read(f"EXPLAIN QUERY PLAN {query}", ("j",)))
+    plan = str(store.database.read(f"EXPLAIN QUERY PLAN {query}", ("j",)))
     assert "USING INDEX scheduled_job_after" in plan
 
 

@@ -5,11 +5,13 @@ import sqlite3
 import zlib
 from contextlib import closing
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from servers import run_platform, settings_of
 
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+from vgd_kernel.features.deployments.store.migrations import MIGRATIONS as DATA
 from vgd_kernel.features.servers import log
 from vgd_kernel.features.servers.replica import Replica
 from vgd_kernel.model.errors import PlatformError
@@ -60,7 +62,7 @@ def files_with(text: bytes, folder: Path) -> list[str]:
 async def test_a_server_migrates_the_revisions_of_an_earlier_release(tmp_path, release):
     state = settings_of(tmp_path).store.state_dir
     packed = zlib.compress(json.dumps(flow("file")).encode())
-    Database(state / "revisions.sqlite", revisions.MIGRATIONS[:1]).close()
+    Database(state / "revisions.sqlite", revisions.SCHEMA[:1]).close()
     with opened(state / "revisions.sqlite") as old:
         row = "'/a.flow.json', 1, 'why', 'ada', 1, '', 0, ?"
         old.execute(f"INSERT INTO flow_revision VALUES ({row})", (packed,))
@@ -102,7 +104,7 @@ def test_a_server_that_follows_erases_them_too_and_its_rows_keep_their_ids(tmp_p
         replicas.append(Replica(tmp_path / name / "vgd.sqlite"))
         replicas[-1].begin()
     with closing(Store(tmp_path / "leader", sequencer=shared)) as store:
-        store[DeploymentTable].move_secrets()
+        store.database.migrate_data("deployments", DATA[:1], SimpleNamespace(store=store))
     replicas[1].apply(shared.entries)
     assert files_with(b"plain-", tmp_path) == []
     assert "plain-" not in str([log.decode(entry) for entry in shared.entries.values()])

@@ -397,8 +397,6 @@ class Parallel:
 
 def to_record(question: Question) -> dict[str, Any]:
     record = {each.name: getattr(question, each.name) for each in fields(Question)}
-    if question.schema is None:
-        del record["schema"]  # so that workers of earlier versions can read it
     return {**record, "choices": list(question.choices)}
 
 

@@ -232,20 +232,18 @@ class MissingModules:
         if module and config and config.uses_folder():  # other nodes only relay such an error
             self._note(node, module, "interrupted")
 
-    def predict(
-        self, nodes: Iterable[RunningNode], folders: Iterable[Path], own: Installation | None
-    ) -> None:
+    def predict(self, nodes: Iterable[RunningNode], folder: Path, own: Installation | None) -> None:
         """Find the nodes that would fail on their first message."""
         code = {node: each[0] for node in nodes if (each := python_sources(node.plan.entry))}
         if any(map(may_provide_modules, code.values())):
             return
-        path = [*map(str, folders), *filter(None, (own.packages, own.modules) if own else ())]
+        path = [str(folder), *filter(None, (own.packages, own.modules) if own else ())]
         for node, source in code.items():
             is_checked = "import" in source and node.plan.entry.get("run_in") != "dask"
             if not is_checked or any(node.sent):
                 continue
             for module in certain_imports(source):
-                if any(_has(folder, module) for folder in path):
+                if any(_has(entry, module) for entry in path):
                     if not own or module not in own.names:
                         break  # the flow's own module may extend the import path
                 elif not _is_installed(module):

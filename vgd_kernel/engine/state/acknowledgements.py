@@ -523,7 +523,7 @@ class Custody:
         for piece in restored:
             id, msg = piece["node"], piece["msg"]
             if self.is_repeated is not None and self.is_repeated(id, msg):
-                continue  # earlier versions stored these too
+                continue
             if id not in seen:  # the others waited behind it
                 seen.add(id)
                 crashes = self._crashes[id, _id_of(msg)] = piece["crashes"] + 1

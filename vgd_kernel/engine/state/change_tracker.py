@@ -131,7 +131,7 @@ class KeyOrder:
 
 
 def rank_key(store: str, scope: str, name: str) -> Key:
-    """Return the key of a rank. No flow has its scope, so earlier versions ignore the row."""
+    """Return the key of a rank. No flow has its scope."""
     return RANKS, f":{store}:{scope}", name
 
 

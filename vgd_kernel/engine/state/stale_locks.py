@@ -6,7 +6,7 @@ Node-RED's memory store ends together with the timers, so flows keep flags such 
 * it is set before a wait and always reset after it, in the same node or further downstream, or
 * it is set together with something endless, such as an interval.
 
-The decision needs only the flow, so it also holds after a crash and for state of earlier versions.
+The decision needs only the flow, so it also holds after a crash.
 A value that could also be data is kept, and a warning names it.
 """
 

@@ -146,7 +146,7 @@ class Subject:
 
 
 def subject_of(what: str) -> Subject:
-    """Parse an entry's method and path, which even entries from older releases have.
+    """Parse an entry's method and path, which every entry has.
 
     >>> subject_of("POST /user/ada/vgd/api/deployments/pump/stop")
     Subject(kind='deployment', key='pump', action='stopped')

@@ -15,7 +15,7 @@ from pydantic import BaseModel, ConfigDict, Field
 from vgd_kernel.model.errors import PlatformError
 
 FORMAT = 1
-"""Incremented when an older release could not restore the archive."""
+"""Incremented when the layout of the archive changes; `reader` refuses a higher one."""
 
 MANIFEST = "vgd-backup.json"
 END = "vgd-backup.end"

@@ -11,16 +11,14 @@ from __future__ import annotations
 
 import asyncio
 import itertools
-import json
 from collections import deque
 from collections.abc import Collection, Iterable
 from dataclasses import replace
 from functools import partial
-from os.path import exists, expanduser, isfile
+from os.path import exists, expanduser
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.engine.planning.islands import FILE_TYPES
 from vgd_kernel.features.community.context_bridge import ContextBridge
 from vgd_kernel.features.community.credential_updates import Renewals
 from vgd_kernel.features.community.flat_flow import flat_flow
@@ -45,7 +43,6 @@ from vgd_kernel.system.process import Restarts
 from vgd_kernel.toolkit.distribution.shared_state import uses_global
 from vgd_kernel.toolkit.js.kinds import overwrite
 from vgd_kernel.toolkit.net.http import HttpServer
-from vgd_kernel.toolkit.python.code_analysis import quoted_paths
 from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, module_folder
 from vgd_kernel.toolkit.runtime.platform_context import PlatformContext
 from vgd_kernel.toolkit.security.module_rules import module_rules
@@ -304,28 +301,9 @@ class NodeRedSidecar:
         return None if self._is_leaving else ending
 
     def _directory(self, user_folder: Path | None) -> Path | None:
-        """Return the working directory for Node.js, which is that of the run's other nodes.
-
-        It used to be the user directory, and still is for flows whose files exist only there.
-        """
-        folder, nodes = self._view.folder(), self._hosted.by_id
-        entries = [(nodes[id], entry) for id, entry in self._view.entries().items() if id in nodes]
-        guests = [e for hosted, e in entries if isinstance(hosted.node, Guest) or e.get("libs")]
-        paths = list(quoted_paths(json.dumps(guests, ensure_ascii=False)))
-        if folder is not NO_FOLDER:
-            if not folder.path.is_dir():
-                return user_folder
-            return folder.for_code(paths, former=str(user_folder or "")).directory
-        for name, _ in paths:
-            if user_folder and isfile(user_folder / name) and not isfile(name):  # noqa: PTH113 - any text
-                stays = not any(entry["type"] in FILE_TYPES for _, entry in entries)
-                effect = ", so Node.js runs in the former" if stays else ""
-                self._view.log(
-                    "warn",
-                    f"{name} is in {user_folder}, not in the working directory {Path.cwd()}"
-                    f"{effect}. Move the file, or use an absolute path.",
-                )
-                return user_folder if stays else None
+        """Return the working directory for Node.js, which is that of the run's other nodes."""
+        if (folder := self._view.folder()) is not NO_FOLDER:
+            return folder.directory if folder.path.is_dir() else user_folder
         return None
 
     def _hold_messages(self) -> None:

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from vgd_kernel.engine.folder import ANY_ACCESS, APPENDING, READING, RunFolder
+from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.features.deployments.replicas import deployment_of, is_canary
 
@@ -24,16 +24,12 @@ def folder_on_worker(origin: Origin, directory: Path, *, is_local: bool) -> RunF
         names = (origin.folder, *origin.renamed_from)
         copies = (directory / name for name in names if not Path(name).anchor)
         path = next(filter(Path.is_dir, copies), directory)
-    # A new deployment must not write to a file of another flow that happens to have the same name.
-    former = {directory / name: ANY_ACCESS for name in origin.former}
-    former.setdefault(directory, READING if is_local else APPENDING)
-    return RunFolder(path, former, on_workers=origin.folder, checks_inputs=not is_local)
+    return RunFolder(path, on_workers=origin.folder, checks_inputs=not is_local)
 
 
-def folder_for_files(usual: RunFolder, directory: Path, copy: str) -> RunFolder:
-    """Return the folder of a replica with bundled files, with the usual one as a fallback."""
+def folder_for_files(directory: Path, copy: str) -> RunFolder:
+    """Return the folder of a replica with bundled files."""
     name = deployment_of(copy)
     if is_canary(copy):
         name += "+canary"
-    former = {usual.path: APPENDING, **usual.former}
-    return RunFolder(directory / "deployments" / name, former, on_workers="", checks_inputs=True)
+    return RunFolder(directory / "deployments" / name, on_workers="", checks_inputs=True)

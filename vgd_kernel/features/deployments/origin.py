@@ -6,7 +6,7 @@ valid when the whole project is moved or restored elsewhere. Others are absolute
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
-from pathlib import PurePath, PurePosixPath
+from pathlib import PurePath
 from typing import Any, Self
 
 ROOT = "."
@@ -19,10 +19,8 @@ class Origin:
 
     Attributes:
         source: The flow file or notebook; empty when it is unknown.
-        folder: Where relative paths start. Empty for a revision that names none, such as those of
-            release 0.2.0: its paths start at the worker's working directory.
-        former: Folders where the deployment ran before, newest first. It keeps using files that
-            exist only there.
+        folder: Where relative paths start. Empty for a revision that names none: its paths start at
+            the worker's working directory.
         renamed_from: Earlier names of ``folder``, which a remote worker's copy may still have.
         deployed_s: When the flow was deployed, in seconds since the epoch. It is stored only for a
             rollback, which has the time of the revision that it restores; orders always have it.
@@ -32,7 +30,6 @@ class Origin:
 
     source: str = ""
     folder: str = ""
-    former: tuple[str, ...] = ()
     renamed_from: tuple[str, ...] = ()
     deployed_s: float = 0.0
     by_guest: bool = False
@@ -44,17 +41,14 @@ class Origin:
 
     def after(self, previous: Origin) -> Self:
         """Return this origin for a revision that replaces one with another origin."""
-        if not self.folder:
-            return self
-        if self.folder == previous.folder:
-            return replace(self, former=previous.former, renamed_from=previous.renamed_from)
-        return replace(self, former=(ROOT,)) if not previous.folder else self
+        if self.folder and self.folder == previous.folder:
+            return replace(self, renamed_from=previous.renamed_from)
+        return self
 
     def moved(self, old: PurePath, new: PurePath, root: PurePath) -> Self:
         """Return the origin after a file or folder has moved; all arguments are absolute.
 
-        When only the source moves, the folder follows it, as it does for a run or a job. Files that
-        stayed behind are still found.
+        When only the source moves, the folder stays, so that the deployment keeps its files.
         """
 
         def follow(path: str) -> str:
@@ -62,18 +56,13 @@ class Origin:
                 return path
             return stored_path(new / (root / path).relative_to(old), root)
 
-        source, folder = follow(self.source), follow(self.folder)
-        former, renamed_from = tuple(map(follow, self.former)), self.renamed_from
-        if folder != self.folder:
-            renamed_from = (self.folder, *renamed_from)
-        elif source != self.source and folder == _parent(self.source):
-            folder, former = _parent(source), (folder, *former)
-        former, renamed_from = _others(former, folder), _others(renamed_from, folder)
-        return replace(self, source=source, folder=folder, former=former, renamed_from=renamed_from)
+        folder = follow(self.folder)
+        names = dict.fromkeys(each for each in (self.folder, *self.renamed_from) if each != folder)
+        return replace(self, source=follow(self.source), folder=folder, renamed_from=tuple(names))
 
     def runs_like(self, other: Origin) -> bool:
         """Return whether relative paths resolve the same way under both origins."""
-        return (self.folder, self.former) == (other.folder, other.former)
+        return self.folder == other.folder
 
     def to_json(self) -> dict[str, Any]:
         fields = {name: getattr(self, name) for name in self.__dataclass_fields__}
@@ -84,7 +73,6 @@ class Origin:
         return cls(
             data.get("source", ""),
             data.get("folder", ""),
-            tuple(data.get("former", ())),
             tuple(data.get("renamed_from", ())),
             data.get("deployed_s", 0.0),
             data.get("by_guest", False),
@@ -95,11 +83,3 @@ class Origin:
 def stored_path(path: PurePath, root: PurePath) -> str:
     """Return an absolute path as an `Origin` holds it."""
     return (path.relative_to(root) if path.is_relative_to(root) else path).as_posix()
-
-
-def _parent(path: str) -> str:
-    return PurePosixPath(path).parent.as_posix()
-
-
-def _others(folders: tuple[str, ...], folder: str) -> tuple[str, ...]:
-    return tuple(dict.fromkeys(each for each in folders if each != folder))

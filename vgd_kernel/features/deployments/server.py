@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import logging
 import sys
 from typing import TYPE_CHECKING
@@ -15,8 +14,8 @@ from vgd_kernel.features.deployments.gateway.ports import Ports
 from vgd_kernel.features.deployments.mesh.startup import is_wanted
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+from vgd_kernel.features.deployments.store.migrations import MIGRATIONS
 from vgd_kernel.features.environments.cache import Cache
-from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.confinement.access import Access
 from vgd_kernel.services.network.port_holders import PortHolders
 from vgd_kernel.settings import (
@@ -103,12 +102,6 @@ def setup(platform: Platform) -> Hooks:
         trust is not None and (is_wanted(mesh, listen) or bool(cluster.join_address))
     )
 
-    async def move_secrets() -> None:
-        try:
-            await asyncio.to_thread(table.move_secrets)
-        except PlatformError as error:  # the deployments run anyway
-            logger.warning("Old revisions keep their secrets until the next start: %s", error)
-
     async def start() -> None:
         await deployments.start()
         await deployments.gateway.start(ports)
@@ -116,7 +109,7 @@ def setup(platform: Platform) -> Hooks:
             deployments.ensure_cluster()
 
     return Hooks(
-        before_start=move_secrets,
+        before_start=lambda: platform.migrate("deployments", MIGRATIONS),
         start=start,
         stop=deployments.close,
         follow_move=lambda move: deployments.follow_move(move.old, move.new),

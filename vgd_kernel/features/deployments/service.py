@@ -929,13 +929,10 @@ def _folder_note(root: Path, before: Origin, after: Origin) -> str:
     old, new = root / before.folder, root / after.folder
     if old == new:
         return ""
-    note = (
+    return (
         f"The deployment's folder has changed from {old} to {new}; relative paths are resolved "
         "from there."
     )
-    if old in (root / name for name in after.former):
-        return f"{note} Files that exist only in the old folder are still used."
-    return note
 
 
 def _find_origin(root: Path, source: str, folder: str) -> Origin:

@@ -1,8 +1,7 @@
 """The outbox's durable queue (a `DurableLog`).
 
-The queue ``NAME`` is the folder ``NAME.log``. Release 0.2.0 used an SQLite file ``NAME``, whose
-items are migrated when the queue is opened. The queue never reads the clock, so a clock jump
-affects neither order nor content.
+The queue ``NAME`` is the folder ``NAME.log``. It never reads the clock, so a clock jump affects
+neither order nor content.
 """
 
 import hashlib
@@ -13,14 +12,15 @@ import struct
 import threading
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import closing, contextmanager, suppress
+from functools import partial
 from pathlib import Path
 
+from vgd_kernel.features.edge.migrations import migrate_outbox
 from vgd_kernel.features.edge.model import Stored
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.outboxes import open_outboxes
 from vgd_kernel.system.durable_log import HEADER_BYTES, DurableLog, LogInUseError, Record
 from vgd_kernel.system.files import write_private
-from vgd_kernel.system.sqlite import connect, lock
 
 READ_BYTES = 4 << 20
 """Approximate maximum size of one read."""
@@ -51,8 +51,7 @@ class Outbox:
             self._log = DurableLog(folder)
             try:
                 self._log.create()
-                if path.is_file():
-                    _migrate(path, self._log)
+                migrate_outbox(path, self._log, partial(_append, self._log))
                 self._gone = self._log.released
                 self.folder = folder.absolute()
                 self._note = notes and notes / hashlib.sha256(bytes(self.folder)).hexdigest()
@@ -147,41 +146,3 @@ def _append(log: DurableLog, items: Sequence[tuple[float, bytes]]) -> None:
     numbered = enumerate(items, log.last + 1)
     if records := [Record(at, at, _TIME.pack(time_s) + data) for at, (time_s, data) in numbered]:
         log.append(records)
-
-
-def _migrate(path: Path, log: DurableLog) -> None:
-    """Move the items of an SQLite file into a log, and delete the file.
-
-    They keep their numbers, by which receivers recognize repeats, unless the log has used these or
-    there are gaps. Then they get numbers that no item has had.
-    """
-    holder = lock(path.with_name(f"{path.name}.lock"))
-    if holder is None:
-        raise LogInUseError
-    with closing(holder), closing(connect(path, access="rw")) as old:
-        if old.execute("SELECT count(*) FROM sqlite_master").fetchone()[0]:  # else an empty file
-            totals = "SELECT count(*), min(number) FROM item"
-            count, first = old.execute(totals).fetchone()
-            highest = "SELECT coalesce(max(seq), 0) FROM sqlite_sequence WHERE name = 'item'"
-            (last,) = old.execute(highest).fetchone()
-            if log.released == log.last:
-                log.release(first - 1 if count and last - first + 1 == count else last)
-            select = "SELECT number, time_s, data FROM item ORDER BY number LIMIT 1000"
-            while rows := _fetch_page(old.execute(select)):
-                _append(log, [(time_s, data) for _, time_s, data in rows])
-                with old:
-                    old.execute("DELETE FROM item WHERE number <= ?", (rows[-1][0],))
-    for suffix in ("", "-wal", "-shm", ".lock"):
-        path.with_name(path.name + suffix).unlink(missing_ok=True)
-
-
-def _fetch_page(cursor: sqlite3.Cursor) -> list[tuple[int, float, bytes]]:
-    """Fetch rows up to about `READ_BYTES`."""
-    rows, size_bytes = [], 0
-    with closing(cursor):
-        for row in cursor:
-            rows.append(row)
-            size_bytes += len(row[2])
-            if size_bytes >= READ_BYTES:
-                break
-    return rows

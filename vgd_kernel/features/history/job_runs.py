@@ -52,10 +52,7 @@ class JobHistories:
             return "This run has not started a flow."
         is_notebook = (await self._schedule.get(run.job)).target.endswith(".ipynb")
         first = "The notebook ran no flow" if is_notebook else "The flow did not start"
-        return (
-            f"This run has no node history. {first}, the history is disabled or has expired, "
-            "or an older version ran it."
-        )
+        return f"This run has no node history. {first}, or the history is disabled or has expired."
 
     async def _folder(self, run: JobRun, entry: str) -> tuple[str, Path]:
         folders = await asyncio.to_thread(histories_of, self._root, run.folder)

@@ -80,7 +80,7 @@ class HubCalls(JobCalls):
         return {"kind": "deployment" if kind == "page" else kind, "name": name}
 
     def confirm_shares(self, kind: Kind, name: str, to: str = "") -> list[Json]:
-        """Let an item's shares from an earlier release show data and released values.
+        """Let an item's unconfirmed shares show data and released values.
 
         Raises:
             FlowError: There is no such share.

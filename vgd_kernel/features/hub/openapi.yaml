@@ -155,7 +155,7 @@ paths:
     parameters:
       - {name: id, in: path, required: true, schema: {type: string}, description: The share ID.}
     post:
-      summary: Let a share from an earlier release show released values, and data that looks random.
+      summary: Let an unconfirmed share show released values, and data that looks random.
       operationId: confirmShare
       x-permission: spaces:share
       responses:

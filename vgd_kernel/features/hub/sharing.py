@@ -5,11 +5,11 @@ share it further.
 """
 
 import hashlib
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from pathlib import PurePosixPath
 from typing import Any, Literal, get_args
 
-from pydantic import BaseModel, ConfigDict, Field, model_serializer
+from pydantic import BaseModel, ConfigDict, Field
 
 from vgd_kernel.features.hub.spaces.permissions import is_member
 
@@ -131,10 +131,10 @@ class Share(SharePlan):
         by: The user who shared it.
         created: Seconds since the epoch.
         deployment: For a flow that was renamed since, the deployment that it ran as when it was
-            shared; otherwise empty, and absent from the JSON.
-        is_confirmed: The recipient sees released values, and data that looks random. It is false,
-            and absent from the JSON, for an earlier release's share until its owner confirms it.
-        file: A flow's file as it was last seen. An earlier release's share has none until then.
+            shared; otherwise empty.
+        is_confirmed: The recipient sees released values, and data that looks random. Only the
+            owner sets it, by creating or confirming the share.
+        file: A flow's file as it was last seen, if it has been.
     """
 
     id: str
@@ -145,12 +145,6 @@ class Share(SharePlan):
     deployment: str = ""
     is_confirmed: bool = False
     file: SharedFile | None = None
-
-    @model_serializer(mode="wrap")
-    def _without_empty(self, dump: Callable[[Share], dict[str, Any]]) -> dict[str, Any]:
-        """Leave out the unused fields that older releases cannot read."""
-        newer = ("deployment", "is_confirmed", "file")
-        return {name: value for name, value in dump(self).items() if value or name not in newer}
 
     def deployment_name(self) -> str:
         return self.deployment or super().deployment_name()

@@ -146,7 +146,7 @@ class RunLauncher:
         Raises:
             VgdError: The target cannot be read, or the parameter cannot hold a time.
         """
-        due_time = run.due_time or due_text(job, run.scheduled)  # queued by an earlier release
+        due_time = run.due_time or due_text(job, run.scheduled)
         own = job.trigger.parameter if isinstance(job.trigger, TimeTrigger) else ""
         name, parameters = own or run.due_parameter, dict(run.parameters)
         if name and name not in parameters:
@@ -295,8 +295,7 @@ def reason_of(job: Job, error: BaseException) -> str:
 def remove_copies(root: Path, dropped: Iterable[JobRun]) -> None:
     """Delete the folders of expired runs, but nothing outside the resolved ``root``."""
     for run in dropped:
-        # earlier releases had no run folders, only the executed copy
-        path = root / (run.folder or run.output)
+        path = root / run.folder
         if path == root or path.parent.name != RUNS or path.is_symlink():
             continue
         if not path.resolve().is_relative_to(root):
@@ -304,7 +303,5 @@ def remove_copies(root: Path, dropped: Iterable[JobRun]) -> None:
         try:
             if path.is_dir():
                 shutil.rmtree(path)
-            else:
-                path.unlink(missing_ok=True)
         except OSError as error:
             logger.warning("Could not delete %s of an expired run: %s", path, error)

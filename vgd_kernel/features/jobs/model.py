@@ -4,11 +4,11 @@ A job is a notebook or a flow with parameters and a trigger. These models are th
 API, of ``vgd job --json`` and of the store.
 """
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, date, datetime
 from typing import Annotated, Any, Literal
 
-from pydantic import AwareDatetime, BaseModel, ConfigDict, Field, model_serializer
+from pydantic import AwareDatetime, BaseModel, ConfigDict, Field
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.toolkit.distribution.placement import Placement
@@ -77,11 +77,6 @@ class TimeTrigger(_Part):
 
     parameter: str = ""
     timezone: str = ""
-
-    @model_serializer(mode="wrap")
-    def _without_empty(self, dump: Callable[[TimeTrigger], dict[str, Any]]) -> dict[str, Any]:
-        """Give a trigger without these fields the JSON that it had in earlier releases."""
-        return {name: value for name, value in dump(self).items() if value != ""}
 
 
 class CronTrigger(TimeTrigger):
@@ -238,11 +233,6 @@ class Notify(_Part):
     attach: tuple[AttachmentKind, ...] = ()
     include_error: bool = False
 
-    @model_serializer(mode="wrap")
-    def _without_empty(self, dump: Callable[[Notify], dict[str, Any]]) -> dict[str, Any]:
-        """Leave out newer fields that are empty, so that the previous release can read the job."""
-        return {name: value for name, value in dump(self).items() if value}
-
 
 class Keep(_Part):
     """Retention of runs and their executed copies.
@@ -294,16 +284,6 @@ class JobPlan(_Part):
     notify: tuple[Notify, ...] = ()
     keep: Keep = Field(default_factory=Keep)
     placement: Placement | None = None
-
-    @model_serializer(mode="wrap")
-    def _without_default(self, dump: Callable[[JobPlan], dict[str, Any]]) -> dict[str, Any]:
-        """Leave out the defaults of newer fields, so that the previous release can read the job."""
-        fields = dump(self)
-        if self.on_interrupt == "rerun":
-            fields.pop("on_interrupt", None)
-        if not self.record_pandas:
-            fields.pop("record_pandas", None)
-        return fields
 
 
 class Job(JobPlan):
@@ -399,19 +379,9 @@ class JobRun(_Part):
     progress: Progress | None = None
     undelivered: dict[str, str] = Field(default_factory=dict)
 
-    @model_serializer(mode="wrap")
-    def _without_empty(self, dump: Callable[[JobRun], dict[str, Any]]) -> dict[str, Any]:
-        """Leave out newer fields that are empty, so that the previous release can read the run."""
-        fields = dump(self)
-        newer = ("undelivered", "retry_of", "interruption", "warning", "failed_step", "error_type")
-        for name in (*newer, "refresh", "after"):
-            if not getattr(self, name):
-                fields.pop(name, None)
-        return fields
-
     @property
     def due_s(self) -> int:
-        """The due time in seconds since the epoch; runs of earlier releases have no due time."""
+        """The due time in seconds since the epoch; `scheduled` for a run without one."""
         due = datetime.fromisoformat(self.due_time).timestamp() if self.due_time else self.scheduled
         return int(due)
 

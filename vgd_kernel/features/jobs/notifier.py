@@ -243,7 +243,7 @@ def text(notice: Notice, settings: ScheduleSettings | None = None) -> str:
 
 
 def _due_text(run: JobRun) -> str:
-    """Return the due time in the job's zone; runs of earlier releases have only UTC."""
+    """Return the due time in the job's zone, or in UTC for a run without one."""
     if not run.due_time:
         return utc_text(run.due_s)
     return f"{datetime.fromisoformat(run.due_time):%Y-%m-%d %H:%M:%S %Z}"

@@ -806,7 +806,7 @@ components:
         paused: {type: boolean, description: Runs only on demand.}
         parameters: {type: object}
         kernel: {type: string, description: The kernel that runs the notebook. Defaults to the notebook's own kernel.}
-        record_pandas: {type: boolean, description: "Keeps a Python notebook's pandas steps, row counts and findings in each run's history. Responses omit the default, false."}
+        record_pandas: {type: boolean, description: "Keeps a Python notebook's pandas steps, row counts and findings in each run's history."}
         trigger: {$ref: "#/components/schemas/Trigger"}
         retries:
           type: object
@@ -816,7 +816,7 @@ components:
             delay_s: {type: number, minimum: 0}
             factor: {type: number, minimum: 1}
             most_s: {type: number, minimum: 0}
-        on_interrupt: {enum: [rerun, fail], description: "What happens to a run that a stopping server interrupts. Responses omit the default, rerun."}
+        on_interrupt: {enum: [rerun, fail], description: "What happens to a run that a stopping server interrupts. The default is rerun."}
         timeout_s: {type: [number, "null"], exclusiveMinimum: 0}
         at_once: {type: integer, minimum: 1, description: The maximum number of concurrent runs.}
         when_busy: {enum: [wait, skip]}
@@ -998,7 +998,7 @@ components:
         due_time: {type: string, description: "The logical time of the run, in ISO 8601 format in the job's time zone. Available to the run as VGD_DUE_TIME."}
         due_parameter: {type: string, description: Name of the parameter that gets the due time.}
         backfill: {type: string, description: The ID of the backfill that it belongs to.}
-        after: {type: array, items: {type: string}, description: The IDs of the runs of several upstream jobs that triggered it. Omitted for other runs.}
+        after: {type: array, items: {type: string}, description: The IDs of the runs of several upstream jobs that triggered it.}
         resumes: {type: string, description: The ID of the run that it resumes.}
         refresh: {type: string, description: "The ID of the refresh that it belongs to, if any."}
         retry_of: {type: string, description: The ID of the run that it retries from the failed node.}
@@ -1011,11 +1011,11 @@ components:
         results: {type: object}
         warnings: *warnings
         error: {type: string}
-        warning: {type: string, description: Doubts about the results such as reused or repeated steps. Omitted if none.}
-        interruption: {type: string, description: "Which attempts a stopping server interrupted, and what happened next. Omitted if there are none."}
+        warning: {type: string, description: Doubts about the results such as reused or repeated steps.}
+        interruption: {type: string, description: "Which attempts a stopping server interrupted, and what happened next."}
         failed_step: {type: string, description: "The node or cell that failed, if it is known."}
         error_type: {type: string, description: "The type of the error, such as KeyError or Timeout."}
-        undelivered: {type: object, additionalProperties: {type: string}, description: "The reason for each failed notification, keyed by its `to`. Omitted if there are none."}
+        undelivered: {type: object, additionalProperties: {type: string}, description: "The reason for each failed notification, keyed by its `to`."}
         progress:
           type: [object, "null"]
           required: [done, of, text]

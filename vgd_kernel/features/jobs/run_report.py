@@ -22,7 +22,7 @@ READABLE = (*TABLES, ".html", ".pdf", ".png", ".jpg", ".jpeg", ".svg", ".docx", 
 """Endings of the files that belong to a report; notebooks and logs show code, and do not."""
 
 _CACHED = ".page-3"
-"""Name of the cached page. Those of earlier versions hold outputs that are now left out."""
+"""Name of the cached page. Raise its number to discard the cached pages."""
 
 _render_lock = threading.RLock()
 """One page or PDF is made at a time: ten readers of a new report would start ten browsers."""

@@ -1,45 +1,29 @@
-"""Sets up the job scheduler and its runner in a server, and migrates the secrets of old jobs."""
+"""Sets up the job scheduler and its runner in a server."""
 
 import asyncio
-import contextlib
-import json
-import logging
 import time
 from functools import partial
-from pathlib import Path
-from typing import Any
 
 from vgd_kernel.app import Hooks, Platform
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.environments.cache import Cache
-from vgd_kernel.features.jobs.model import Job, JobRun
-from vgd_kernel.features.jobs.notebook_secrets import secrets_in, shown
 from vgd_kernel.features.jobs.rollout_warnings import RolloutWarnings
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running.cluster_runs import ClusterRuns
-from vgd_kernel.features.jobs.running.folder import KERNEL_START_VARIABLE, LOG
-from vgd_kernel.features.jobs.running.masking import masked, masked_output
+from vgd_kernel.features.jobs.running.folder import KERNEL_START_VARIABLE
 from vgd_kernel.features.jobs.running.on_worker import deliver_here
 from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.features.jobs.sandboxes import JobSandboxes
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.store.jobs import JobTable
+from vgd_kernel.features.jobs.store.migrations import MIGRATIONS
 from vgd_kernel.features.jobs.store.runs import RunTable
-from vgd_kernel.features.jobs.validation import stored_parameters
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.run_record import read_record, write_record
-from vgd_kernel.services.secrets import SecretStore
-from vgd_kernel.services.secrets.intake import VALUE
-from vgd_kernel.services.shared_files import wait_until_shared
-from vgd_kernel.services.store import Store
 from vgd_kernel.settings import SERVER_FOLDER_VARIABLE, identity_folder, whole_environment
-from vgd_kernel.system.files import write_atomic
 
 CLUSTER_START_S = 30.0
 """Longest wait for the scheduler of the own cluster; it takes a second on an idle machine."""
-
-logger = logging.getLogger(__name__)
 
 
 def setup(platform: Platform) -> Hooks:
@@ -95,14 +79,8 @@ def setup(platform: Platform) -> Hooks:
         await schedule.close()
         await rollout_warnings.close()
 
-    async def migrate() -> None:
-        try:
-            await asyncio.to_thread(move_secrets, store, platform.secrets, platform.root)
-        except PlatformError as error:  # the jobs run anyway
-            logger.warning("Old jobs keep their secret parameters until the next start: %s", error)
-
     return Hooks(
-        before_start=migrate,
+        before_start=lambda: platform.migrate("jobs", MIGRATIONS),
         start=start,
         stop=stop,
         follow_move=schedule.follow_move,
@@ -126,55 +104,3 @@ async def _dask_scheduler(deployments: Deployments) -> str:
             )
         await asyncio.sleep(0.05)
     return str(cluster["scheduler"])
-
-
-def move_secrets(store: Store, secrets: SecretStore, root: Path) -> None:
-    """Move the secret parameters of earlier releases' jobs to the secret store. Blocks.
-
-    It covers jobs, their runs and the runs' files. An interrupted migration is repeated.
-
-    Raises:
-        PlatformError: The secrets or the database cannot be written.
-    """
-
-    def moved(job: Job, values: dict[str, Any]) -> dict[str, Any]:
-        if (references := stored_parameters(secrets, root / job.target, values)) != values:
-            wait_until_shared(secrets.folder)
-        return references
-
-    if not (jobs := store[JobTable].unmigrated()):
-        return
-    for job in (job for job in jobs if job.target.endswith((".ipynb", ".json"))):
-        for run in store[RunTable].of(job.id):
-            if (new := moved(job, run.parameters)) != run.parameters:
-                places = secrets.used_by([{"id": "", "type": "", "parameters": new}]).values()
-                values = [*secrets_in(run.parameters), *(place[VALUE] for place in places)]
-                recorded = shown(run.parameters) if job.target.endswith(".ipynb") else new
-                with contextlib.suppress(OSError, ValueError, KeyError):  # deleted or edited since
-                    _mask_files(root, run, values, {"parameters": recorded})
-                changes = {"parameters": new, "error": masked(run.error, values)}
-                store[RunTable].save(run.model_copy(update=changes))
-        if (new := moved(job, job.parameters)) != job.parameters:
-            store[JobTable].change(job.model_copy(update={"parameters": new}))
-    store[JobTable].finish_migration()
-
-
-def _mask_files(root: Path, run: JobRun, secrets: list[str], parameters: dict[str, Any]) -> None:
-    if not run.folder:
-        return
-    folder = root / run.folder
-    if record := read_record(folder):
-        error = masked(record.get("error", ""), secrets)
-        write_record(folder, record | parameters | {"error": error})
-    for report in folder.glob(".page*"):  # it is rendered again
-        report.unlink()
-    for log in folder.glob(LOG):
-        write_atomic(log, masked(log.read_text("utf-8", "replace"), secrets).encode())
-    if run.output:
-        copy = json.loads((root / run.output).read_bytes())
-        copy["metadata"]["papermill"] |= parameters
-        for cell in (cell for cell in copy["cells"] if "outputs" in cell):
-            cell["outputs"] = [masked_output(each, secrets) for each in cell["outputs"]]
-            if "injected-parameters" in cell["metadata"].get("tags", ()):
-                cell["source"] = masked(cell["source"], secrets)
-        write_atomic(root / run.output, json.dumps(copy, indent=1).encode())

@@ -479,12 +479,12 @@ def _check_pattern(pattern: str) -> None:
 def refuse_no_effect(job: Job, stored: Job | None = None) -> None:
     """Refuse options that were set and would be ignored.
 
-    A default counts as not set, since forms and earlier clients send every field.
+    A default counts as not set, since forms send every field.
 
     Args:
         job: The new or changed job.
-        stored: The job before the change. Values that it has already are accepted, so that a job
-            of an earlier release can still be edited.
+        stored: The job before the change. Values that it has already are accepted, so that a
+            stored job can always be edited.
 
     Raises:
         FieldError: Names each such option.

@@ -40,7 +40,7 @@ class RecordedModel(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 Record = dict[str, RecordedModel]
-"""By model name. It is empty for the revisions of earlier releases."""
+"""By model name."""
 
 
 def parse_record(stored: Mapping[str, Any]) -> Record:

@@ -24,7 +24,7 @@ from vgd_kernel.toolkit.python.code_analysis import python_paths
 from vgd_kernel.toolkit.python.results import emit_result, is_message_list
 from vgd_kernel.toolkit.python.table_functions import HANDLE, handle_of, raise_if_table_was_expected
 from vgd_kernel.toolkit.runtime.context_stores import REPLICATED, AllCommitted, is_large_in_engine
-from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, folder_of
+from vgd_kernel.toolkit.runtime.folders import folder_of
 from vgd_kernel.toolkit.security.confinement import NodeCode, Policy, Sandboxes
 from vgd_kernel.toolkit.values.paths import child_path
 
@@ -308,18 +308,13 @@ def load_in_folder(
     where: str,
     loader: Callable[..., Callable[..., Any]] = load,
 ) -> Callable[..., Any]:
-    """Call ``loader`` so that relative paths and imports start at the flow's folder.
+    """Call ``loader`` so that imports start at the flow's folder.
 
     Raises:
         ExpressionError: See `load`.
     """
-    folder = folder_of(ctx.service)
-    own = folder if folder is NO_FOLDER else folder.for_code(python_paths(source).paths)
-    namespace |= folder.python_names()
-    if own is folder:  # the run is in it already
-        return loader(source, namespace, where=where)
-    with own.entered():
-        return own.wrap(loader(source, namespace, where=where))
+    namespace |= folder_of(ctx.service).python_names()
+    return loader(source, namespace, where=where)
 
 
 def mentions_files(source: str) -> bool:

@@ -100,7 +100,7 @@ class PythonCodeNode(Node):
         heavy = ctx.service(HeavyWork)  # type: ignore[type-abstract]  # asked for by protocol
         folder, mentioned = folder_of(ctx.service), python_paths(self.code)
         folder.track_modules(mentioned.modules)
-        with folder.for_code(mentioned.paths).entered():
+        with folder.entered():
             receive = heavy.handler(ctx, run_in, work, take=lambda msg: msg, send=send)
             if is_body(self.code) or run_in == "dask":  # a cluster may come up later
                 return receive

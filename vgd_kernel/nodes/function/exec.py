@@ -27,7 +27,6 @@ from vgd_kernel.model.form import hint
 from vgd_kernel.system.process import PIPE, Process, signal_name, signal_program, start
 from vgd_kernel.toolkit.js.text import readable
 from vgd_kernel.toolkit.js.values import to_text
-from vgd_kernel.toolkit.python.code_analysis import command_paths
 from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, folder_of
 from vgd_kernel.toolkit.values.typed_inputs import compile_input
 from vgd_kernel.toolkit.values.well_formed import well_formed
@@ -148,11 +147,9 @@ class Commands:
         self._processes = Processes()
         self._folder = folder_of(ctx.service)
 
-    def _directory(self, line: str) -> Path | None:
+    def _directory(self) -> Path | None:
         """Return where a command runs: in the flow's folder, if the run has one."""
-        if self._folder is NO_FOLDER:
-            return None
-        return self._folder.for_code(command_paths(line)).directory
+        return None if self._folder is NO_FOLDER else self._folder.directory
 
     def kill(self, msg: Message) -> None:
         """Send a signal to the process that a message names, or to the only one."""
@@ -165,7 +162,7 @@ class Commands:
             code = "ERR_INVALID_ARG_VALUE"
             text = "The argument 'file' cannot be empty. Received ''"
             raise ThrownError(text, kind=f"TypeError [{code}]", code=code)
-        process = await start_shell(line, self._directory(line))
+        process = await start_shell(line, self._directory())
         self._ctx.status("blue", "dot", f"pid:{process.pid}")
         too_much: TooMuchOutputError | None = None
         output, errors = b"", b""
@@ -218,7 +215,7 @@ class Commands:
         if not arguments:
             raise ThrownError("Cannot read properties of null (reading 'map')", kind="TypeError")
         try:
-            process = await start_program(arguments, self._directory(line))
+            process = await start_program(arguments, self._directory())
         except OSError as error:
             self._ctx.status("blue", "dot", "pid:undefined")
             self._send_exit(msg, -(error.errno or 0), None)

@@ -32,7 +32,6 @@ from vgd_kernel.services.interrupts import interruptible
 from vgd_kernel.system import posix
 from vgd_kernel.system.process import describe_exit
 from vgd_kernel.system.signals import INTERRUPT
-from vgd_kernel.toolkit.python.code_analysis import python_paths
 from vgd_kernel.toolkit.python.environment import Installation
 from vgd_kernel.toolkit.runtime.append_log import recorder_of
 from vgd_kernel.toolkit.runtime.batch_handler import Pipeline, Ticket
@@ -485,9 +484,7 @@ class TrustedEnvironmentNode(ConfinedEnvironmentNode):
         if packages := environment["packages"]:  # for the programs that the code starts
             for name, first in (("PATH", f"{packages}/bin"), ("PYTHONPATH", packages)):
                 variables[name] = os.pathsep.join(filter(None, (first, variables.get(name))))
-        directory = folder.for_code(python_paths(self._code.source).paths).directory
-        former = {str(old): list(kinds) for old, kinds in getattr(folder, "former", {}).items()}
-        place = {"path": path, "directory": str(directory.absolute()), "former": former}
+        place = {"path": path, "directory": str(folder.directory.absolute())}
         return {**opening, "folder": path, "trusted": {**place, "variables": variables}}
 
     def _opened(self) -> None:

@@ -187,7 +187,7 @@ def extend(value: Any, encode: Encode = encode) -> Any:
 
 
 def _integer(value: int, encode: Encode) -> bytes:
-    """A BigInt gets a redundant byte, so that earlier versions read it as an integer."""
+    """A redundant byte marks a BigInt."""
     size = value.bit_length() // 8 + 1 + isinstance(value, BigInt)
     return value.to_bytes(size, "big", signed=True)
 

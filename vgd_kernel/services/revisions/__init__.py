@@ -17,29 +17,9 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.migrations import migrated
 from vgd_kernel.model.registry import installed
+from vgd_kernel.services.revisions.migrations import MIGRATIONS, SCHEMA
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.system.sqlite import Database
-
-MIGRATIONS = (
-    """
-    CREATE TABLE flow_revision (
-        path TEXT NOT NULL,
-        number INTEGER NOT NULL,
-        message TEXT NOT NULL,
-        author TEXT NOT NULL,
-        created REAL NOT NULL,
-        digest TEXT NOT NULL,
-        nodes INTEGER NOT NULL,
-        flow BLOB NOT NULL,
-        PRIMARY KEY (path, number)
-    ) STRICT;
-    """,
-    # 0: stored by a release that left literal secrets in it; see `RevisionStore.move_secrets`
-    """
-    ALTER TABLE flow_revision ADD COLUMN secretless INTEGER NOT NULL DEFAULT 0;
-    CREATE INDEX flow_revision_with_secrets ON flow_revision (path, number) WHERE NOT secretless;
-    """,
-)
 
 
 class UnknownRevisionError(FlowError):
@@ -77,37 +57,18 @@ class RevisionStore:
         Raises:
             PlatformError: It cannot be used.
         """
-        self._database = Database(file, MIGRATIONS)
+        self._database = Database(file, SCHEMA)
+        try:
+            self._database.migrate_data("revisions", MIGRATIONS, self._database)
+        except BaseException:
+            self._database.close()
+            raise
         self._secrets_folder = file.parent / "secrets"
 
     @cached_property
     def _secrets(self) -> SecretStore:
         """The secret store. It needs the node types, which listing and moving files do not."""
         return SecretStore(self._secrets_folder, installed())
-
-    def move_secrets(self) -> None:
-        """Move the secrets out of revisions of earlier releases, and erase them from the file.
-
-        The rows are marked last, so an interrupted migration is repeated.
-
-        Raises:
-            PlatformError: The secrets or the database cannot be written.
-        """
-        rows = self._database.read("SELECT path, number FROM flow_revision WHERE NOT secretless")
-        for path, number in rows:
-            before = self._stored(path, number)
-            if (after := self._secrets.extract(before, path)) != before:
-                document = FlowDocument(after)
-                text = zlib.compress(document.to_json().encode())
-                with self._database.transaction() as connection:
-                    connection.execute(
-                        "UPDATE flow_revision SET flow = ?, digest = ? "
-                        "WHERE path = ? AND number = ?",
-                        (text, document.revision(), path, number),
-                    )
-        if rows and self._database.erase_old_content():
-            with self._database.transaction() as connection:
-                connection.execute("UPDATE flow_revision SET secretless = 1 WHERE NOT secretless")
 
     def commit(
         self,
@@ -148,14 +109,11 @@ class RevisionStore:
         return [FlowRevision(*row) for row in rows]
 
     def entries(self, path: str, number: int) -> list[Entry]:
-        """Return the entries of one revision, without secrets even if it awaits its migration.
+        """Return the entries of one revision.
 
         Raises:
             UnknownRevisionError: There is none of this number.
         """
-        return self._secrets.extract(migrated(self._stored(path, number)), path)
-
-    def _stored(self, path: str, number: int) -> list[Entry]:
         rows = self._database.read(
             "SELECT flow FROM flow_revision WHERE path = ? AND number = ?", (path, number)
         )
@@ -166,8 +124,7 @@ class RevisionStore:
                 if count
                 else f"{path} has no revisions. Create the first one with a message."
             )
-        entries: list[Entry] = json.loads(zlib.decompress(rows[0][0]))
-        return entries
+        return migrated(json.loads(zlib.decompress(rows[0][0])))
 
     def move(self, before: str, after: str) -> None:
         """Move revisions to a file's new name, deleting those of an overwritten file."""

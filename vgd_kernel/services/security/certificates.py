@@ -177,12 +177,12 @@ def curve_key_of(certificate: x509.Certificate) -> bytes:
 
 
 def has_long_oid(certificate: x509.Certificate) -> bool:
-    """Return whether a certificate has the legacy OID, which Go programs reject."""
+    """Return whether a certificate has the long OID, which Go programs reject."""
     return any(extension.oid == LONG_CURVE_OID for extension in certificate.extensions)
 
 
 def half_life_s(certificate: x509.Certificate) -> float:
-    """Return the wall-clock time when renewal is due; 0 with the legacy OID."""
+    """Return the wall-clock time when renewal is due; 0 with the long OID."""
     if has_long_oid(certificate):
         return 0.0
     begin, end = certificate.not_valid_before_utc + SKEW, certificate.not_valid_after_utc

@@ -3,10 +3,11 @@
 import json
 from dataclasses import dataclass, replace
 from functools import lru_cache
-from typing import Any, Self
+from typing import Self
 
 import msgspec
 
+from vgd_kernel.services.security.migrations import migrated_ledger
 from vgd_kernel.services.security.names import Peer, Role
 
 GRACE_S = 90 * 24 * 3600.0
@@ -22,7 +23,7 @@ class Issued:
         serial: Its serial number, in hexadecimal.
         hosts: Its host names and addresses.
         revoked_s: The time of revocation, or None.
-        key: SHA-256 of its public key; empty in ledgers of older versions.
+        key: SHA-256 of its public key; empty if it is unknown.
     """
 
     name: str
@@ -135,15 +136,8 @@ class Ledger:
         )
 
     def to_text(self) -> str:
-        """Return it as JSON; older versions ignore ``enrollments``, the shared and used tokens."""
-        plain = [entry for entry in self.invitations if entry.uses is None and not entry.keys]
-        fields = ("digest", "name", "role", "expires_s")
-        data = {
-            "domain": self.domain,
-            "issued": self.issued,
-            "invitations": [{name: getattr(entry, name) for name in fields} for entry in plain],
-            "enrollments": [it for it in self.invitations if it.uses is not None or it.keys],
-        }
+        """Return it as JSON."""
+        data = {"domain": self.domain, "issued": self.issued, "invitations": self.invitations}
         return json.dumps(msgspec.to_builtins(data))
 
     @classmethod
@@ -155,10 +149,11 @@ class Ledger:
             ValueError: It is not a ledger.
         """
         try:
-            data: dict[str, Any] = json.loads(text)
+            data = migrated_ledger(json.loads(text))
             issued = (Issued(**{**e, "hosts": tuple(e["hosts"])}) for e in data["issued"])
-            tokens = (*data["invitations"], *data.get("enrollments", ()))
-            invitations = (Invitation(**{**e, "keys": tuple(e.get("keys", ()))}) for e in tokens)
+            invitations = (
+                Invitation(**{**e, "keys": tuple(e.get("keys", ()))}) for e in data["invitations"]
+            )
             return cls(data["domain"], tuple(issued), tuple(invitations))
         except (TypeError, KeyError) as error:
             raise ValueError(f"not a ledger: {error}") from None

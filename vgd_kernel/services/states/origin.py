@@ -53,7 +53,7 @@ def describe(folder: Path) -> Origin:
 
 
 def read_origin(state: Path) -> Origin:
-    """Return a state folder's recorded origin; empty for those of older releases."""
+    """Return a state folder's recorded origin; empty if it has none."""
     try:
         fields = json.loads((state / FILE).read_text(encoding="utf-8"))
         return Origin(**{**fields, "names": tuple(fields["names"])})

@@ -1,8 +1,11 @@
 """The schema migrations of the server's store.
 
 The steps of all features form one numbered list, because a file has one version. A new table is one
-more script at the end.
+more script at the end. What SQL cannot do is a numbered step in ``store/migrations.py`` of the
+feature that owns the data, such as jobs or deployments; these run after all scripts.
 """
+
+from vgd_kernel.system.sqlite import DATA_VERSIONS
 
 MIGRATIONS: tuple[str, ...] = (
     """
@@ -201,7 +204,7 @@ MIGRATIONS: tuple[str, ...] = (
     """,
     "CREATE TABLE cluster (id TEXT PRIMARY KEY) STRICT",
     "ALTER TABLE revision ADD COLUMN origin TEXT NOT NULL DEFAULT '{}'",
-    # 0: stored by a release that left literal secrets in it; see `DeploymentTable.move_secrets`
+    # 1 if the row had no literal secrets when the first migration of deployments ran
     "ALTER TABLE revision ADD COLUMN secretless INTEGER NOT NULL DEFAULT 0",
     """
     CREATE TABLE job_approval (
@@ -240,7 +243,7 @@ MIGRATIONS: tuple[str, ...] = (
         PRIMARY KEY (digest, deployment, start)
     ) STRICT
     """,
-    # 0: stored by a release that left secret parameters in it; see `move_secrets`
+    # 1 if the row had no secret parameters when the first migration of jobs ran
     "ALTER TABLE scheduled_job ADD COLUMN secretless INTEGER NOT NULL DEFAULT 0",
     "CREATE TABLE released_value (digest TEXT PRIMARY KEY) STRICT",
     """
@@ -276,6 +279,7 @@ MIGRATIONS: tuple[str, ...] = (
     ) STRICT
     """,
     "ALTER TABLE job_watermark ADD COLUMN details TEXT NOT NULL DEFAULT '{}'",
+    DATA_VERSIONS,
 )
 """One script per schema version; released ones are never changed, only followed by others."""
 

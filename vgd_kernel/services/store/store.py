@@ -23,7 +23,11 @@ class StateInUseError(PlatformError):
 
 
 class Store:
-    """An open state folder. One process at a time: a lock file is held until `close`."""
+    """An open state folder. One process at a time: a lock file is held until `close`.
+
+    Attributes:
+        database: Only for migrations; other code uses a table, such as ``store[JobTable]``.
+    """
 
     def __init__(
         self,
@@ -49,7 +53,7 @@ class Store:
         folder.mkdir(parents=True, exist_ok=True, mode=0o700)
         self._lock = _hold(folder)
         try:
-            self._database = Database(folder / "vgd.sqlite", MIGRATIONS, sequencer=sequencer)
+            self.database = Database(folder / "vgd.sqlite", MIGRATIONS, sequencer=sequencer)
         except BaseException:
             self._lock.close()
             raise
@@ -59,36 +63,36 @@ class Store:
     def __getitem__(self, table: Callable[[Database], TableT]) -> TableT:
         """Return a feature's table, given its class: ``store[JobTable]``."""
         if table not in self._tables:
-            self._tables.setdefault(table, table(self._database))
+            self._tables.setdefault(table, table(self.database))
         opened: TableT = self._tables[table]
         return opened
 
     @property
     def written(self) -> int:
         """The number of committed transactions; cached reads are valid while it is unchanged."""
-        return self._database.written
+        return self.database.written
 
     def is_empty(self) -> bool:
         """Return whether no table has a row."""
-        read = self._database.read
+        read = self.database.read
         tables = read("SELECT name FROM sqlite_master WHERE type = 'table'")
         return not any(read(f'SELECT 1 FROM "{name}" LIMIT 1') for (name,) in tables)  # noqa: S608 - the names are our own
 
     def cluster_id(self) -> str:
         """Return this cluster's unique ID, creating it on the first call."""
-        if rows := self._database.read("SELECT id FROM cluster"):
+        if rows := self.database.read("SELECT id FROM cluster"):
             return str(rows[0][0])
         id = secrets.token_hex(8)
-        with self._database.transaction() as connection:
+        with self.database.transaction() as connection:
             connection.execute("INSERT INTO cluster VALUES (?)", (id,))
         return id
 
     def sequence_by(self, sequencer: Sequencer | None) -> None:
         """Commit through a sequencer from now on, or only locally with None."""
-        self._database.sequence_by(sequencer)
+        self.database.sequence_by(sequencer)
 
     def close(self) -> None:
-        self._database.close()
+        self.database.close()
         self._lock.close()
 
 

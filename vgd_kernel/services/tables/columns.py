@@ -62,7 +62,7 @@ def take_apart(value: Any, write: Callable[[Any], Any] = column_apart) -> list[A
         levels = range(value.index.nlevels)
         index = [write(value.index.get_level_values(level).to_series()) for level in levels]
     columns = [write(value.iloc[:, position]) for position in range(value.shape[1])]
-    # These have the declared column types. Earlier versions take any kind but "series" as "frame".
+    # These have the declared column types.
     notes = {key: text for key, text in value.attrs.items() if type(key) is type(text) is str}
     return [
         notes or "frame", list(value.columns), list(value.columns.names), columns,

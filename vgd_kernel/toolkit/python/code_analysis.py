@@ -1,4 +1,4 @@
-"""Finds the paths and imports in code and command lines, and explains missing modules."""
+"""Finds the paths and imports in code, and explains missing modules."""
 
 import ast
 import re
@@ -9,13 +9,11 @@ from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.toolkit.runtime.folders import Access, Input
 
 _PATH = re.compile(r"(?!.*://)[^\0\n]{0,200}(?:\w/[^\0\n]{0,200}|\w\.[A-Za-z]\w{0,9})")
-_WORD = re.compile(r"""(>+\s*)?(?:"([^"]*)"|'([^']*)'|([^\s"'<>|;&()=]+))""")
-_STRING = re.compile(r"""(\b(?i:to)\s+)?(["'`])([^"'`\n]+)\2""")
+_STRING = re.compile(r"""(["'`])([^"'`\n]+)\1""")
 _USES_OPEN = re.compile(r"open|(read|to)_(csv|excel|json|pickle|feather|fwf)")
 _READS = re.compile(r"read_\w+|load|loadtxt|genfromtxt")
 _CREATES = re.compile(r"\bcreate\s+(or\s+replace\s+)?(virtual\s+)?table\b", re.IGNORECASE)
 _LOOKS = re.compile(r"connect|exists|isfile|isdir|listdir|scandir|walk|i?glob|Path")
-_OVERWRITES = re.compile(r"remove|unlink|rmtree|rmdir|(write|sink)_\w+|to_parquet|save(z|txt|fig)?")
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,7 +26,7 @@ class PythonPaths:
         modules: The top-level names of all modules that it imports.
     """
 
-    paths: tuple[tuple[str, Access], ...] = ()
+    paths: tuple[str, ...] = ()
     inputs: tuple[Input, ...] = ()
     modules: tuple[str, ...] = ()
 
@@ -41,7 +39,7 @@ def python_paths(source: str) -> PythonPaths:
     except SyntaxError, ValueError:
         return PythonPaths()
     guarded = {inner for node in nodes if isinstance(node, ast.Try) for inner in ast.walk(node)}
-    paths: dict[str, Access] = {}
+    paths: list[str] = []
     inputs: list[Input] = []
     modules: list[str] = []
     opened: set[ast.AST] = set()
@@ -57,38 +55,16 @@ def python_paths(source: str) -> PythonPaths:
                 if _USES_OPEN.fullmatch(called):
                     opened.add(first)
                 elif _READS.fullmatch(called) or _LOOKS.fullmatch(called):
-                    paths[name] = "append" if called == "Path" else "read"
+                    paths.append(name)
                 is_read = _opens_to_read(node) if called == "open" else _READS.fullmatch(called)
                 needs = [Input(name)] if is_read and _PATH.fullmatch(name) else []
                 if called == "connect" and name.endswith((".db", ".sqlite", ".sqlite3", ".duckdb")):
-                    paths[name] = database_access(source)
-                    needs = [Input(name, access=paths[name])]
+                    needs = [Input(name, access=database_access(source))]
             case ast.Constant(value=str(name)) if node not in opened and _PATH.fullmatch(name):
-                paths.setdefault(name, "append")
+                paths.append(name)
         modules += [need.name for need in needs if need.is_module]
         inputs += [] if node in guarded else needs
-    for name in (paths.keys() & _overwritten(nodes)) - {each.name for each in inputs}:
-        paths[name] = "write"
-    return PythonPaths(tuple(paths.items()), tuple(inputs), tuple(modules))
-
-
-def _overwritten(nodes: list[ast.AST]) -> set[object]:
-    """Return the constants that name what a call deletes or overwrites, also through a variable."""
-    targets: list[ast.AST] = []
-    for node in nodes:
-        match node:
-            case ast.Call(
-                func=ast.Attribute(attr="unlink" | "write_text" | "write_bytes") as method
-            ):
-                targets += [*ast.walk(method), *node.args[: method.attr == "unlink"]]
-            case ast.Call(func=ast.Attribute(attr=name) | ast.Name(id=name), args=[first, *_]):
-                targets += ast.walk(first) if _OVERWRITES.fullmatch(name) else ()
-    variables = {each.id for each in targets if isinstance(each, ast.Name)}
-    for node in nodes:
-        match node:
-            case ast.Assign(targets=[ast.Name(id=name)], value=value) if name in variables:
-                targets += ast.walk(value)
-    return {each.value for each in targets if isinstance(each, ast.Constant)}
+    return PythonPaths(tuple(paths), tuple(inputs), tuple(modules))
 
 
 def database_access(sql: str) -> Access:
@@ -101,22 +77,9 @@ def _opens_to_read(call: ast.Call) -> bool:
     return all(isinstance(mode, ast.Constant) and "r" in str(mode.value) for mode in modes)
 
 
-def command_paths(line: str) -> Iterator[tuple[str, Access]]:
-    for redirection, *forms in _WORD.findall(line):
-        if _PATH.fullmatch(word := "".join(forms)):
-            if ">>" in redirection:
-                yield word, "append"
-            elif redirection:
-                yield word, "write"
-            else:
-                yield word, "read"
-
-
-def quoted_paths(code: str) -> Iterator[tuple[str, Access]]:
-    """Yield the string literals of JavaScript or SQL that may be paths."""
-    for copy_to, _, text in _STRING.findall(code):
-        if _PATH.fullmatch(text):
-            yield text, "write" if copy_to else "read"
+def quoted_paths(code: str) -> Iterator[str]:
+    """Return the string literals of SQL that may be paths."""
+    return (text for _, text in _STRING.findall(code) if _PATH.fullmatch(text))
 
 
 _NOT_FOUND = re.compile(r"ModuleNotFoundError: No module named '(\w+)'")

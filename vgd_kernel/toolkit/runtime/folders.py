@@ -49,25 +49,13 @@ class FlowFolder(Protocol):
 
     @property
     def directory(self) -> Path:
-        """The working directory for code and child processes; see `for_code`."""
+        """The working directory for code and child processes."""
 
-    def locate(self, name: str, access: Access = "read") -> str:
+    def locate(self, name: str) -> str:
         """Return the path to open for a name. Thread-safe.
-
-        A file that exists only in the flow's former base folder is used there, with a warning.
 
         Raises:
             FlowError: The name is relative, and the folder no longer exists.
-        """
-
-    def for_code(self, paths: Iterable[tuple[str, Access]], *, former: str = "") -> FlowFolder:
-        """Return the folder for code or a command that opens some paths itself.
-
-        If the paths exist only in the former base folder, that is its `directory`, with a warning.
-
-        Args:
-            paths: Strings in the code that may be paths.
-            former: The directory where such code ran before, if it differs from that of the flow.
         """
 
     def entered(self) -> AbstractContextManager[None]:
@@ -100,11 +88,8 @@ class _WorkingDirectory:
 
     path = directory = Path()
 
-    def locate(self, name: str, access: Access = "read") -> str:
+    def locate(self, name: str) -> str:
         return name
-
-    def for_code(self, paths: Iterable[tuple[str, Access]], *, former: str = "") -> FlowFolder:
-        return self
 
     def entered(self) -> AbstractContextManager[None]:
         return nullcontext()
@@ -163,7 +148,7 @@ def file_locator(
     def locate(name: str) -> str:
         if access != "read":
             refuse_url(name)
-        return name and str(Path(base, name)) if base else folder.locate(name, access)
+        return name and str(Path(base, name)) if base else folder.locate(name)
 
     def locate_and_check(name: str) -> str:
         if path := locate(name):
@@ -217,6 +202,4 @@ def module_folder(folder: FlowFolder) -> str:
     """Return where a flow's functions look for ``node_modules``; empty for the default."""
     if folder is NO_FOLDER or not folder.path.is_dir():
         return ""
-    if any((place / "node_modules").is_dir() for place in (folder.path, *folder.path.parents)):
-        return str(folder.path)
-    return str(folder.for_code([("node_modules", "read")]).directory)
+    return str(folder.path)

@@ -33,7 +33,7 @@ class Watermark:
         seen: Hashes of the delivered records with this very value, or within the look-back before
             it. More of those may appear later.
         schema: The columns and types that it has delivered, as an Arrow schema in Base64.
-        node: The ID of the source's node; empty if an earlier release has stored the watermark.
+        node: The ID of the source's node, if it is known.
         future: Hashes of the delivered records after the value, whose times were too far ahead.
         columns: The columns that each increment is expected to have, with their types if known.
     """
@@ -48,11 +48,8 @@ class Watermark:
     columns: dict[str, str] = field(default_factory=dict)
 
     def details(self) -> dict[str, Any]:
-        """Return the fields that earlier releases lack, as far as they are set."""
-        return {name: value for name in _DETAILS if (value := getattr(self, name))}
-
-
-_DETAILS = ("node", "future", "columns")
+        """Return the fields that have no column of their own in the store."""
+        return {"node": self.node, "future": self.future, "columns": self.columns}
 
 
 @dataclass(slots=True)
@@ -103,13 +100,8 @@ class RunWatermarks:
         return f"vgd job reset-watermarks {shlex.join(arguments)}"
 
     def to_line(self) -> bytes:
-        entry = asdict(self)
-        for watermark in (*entry["stored"].values(), *entry["proposed"].values()):
-            for name in _DETAILS:
-                if not watermark[name]:
-                    del watermark[name]  # the worker of an earlier release would refuse it
         # the line break comes first, because a killed process may have left half a line
-        return b"\n" + json.dumps(entry).encode()
+        return b"\n" + json.dumps(asdict(self)).encode()
 
 
 class OverriddenParameters:

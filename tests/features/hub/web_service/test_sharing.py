@@ -324,7 +324,7 @@ async def test_commands_and_python_work_in_a_groups_space_with_what_the_hub_sets
         assert "Invalid path" in command("files put weekly.ipynb vgd.toml", 2)
         notice = "--notify mailto:a@plant.example --notify log --attach pdf"
         added = json.loads(command(f"job add ada/weekly.ipynb {notice} --json"))
-        assert [each.get("attach") for each in added["notify"]] == [["pdf"], None]
+        assert [each["attach"] for each in added["notify"]] == [["pdf"], []]
 
     try:
         await asyncio.to_thread(work)

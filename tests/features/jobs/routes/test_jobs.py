@@ -32,7 +32,8 @@ async def test_a_job_is_made_changed_run_cancelled_and_removed(call, report, mon
     assert (await call("GET", "/jobs"))["jobs"] == [job]
     # 2. Changed: what is not named stays.
     changed = await call("PATCH", "/jobs/{id}", id=job["id"], body={"at_once": 2})
-    assert (changed["next_run"], changed["trigger"]) == (job["next_run"], LEAP_DAY)
+    assert changed["next_run"] == job["next_run"]
+    assert changed["trigger"] == LEAP_DAY | {"parameter": ""}
     assert (await call("POST", "/jobs/{id}/pause", id=job["id"]))["next_run"] is None
     resumed = await call("POST", "/jobs/{id}/resume", id=job["id"])
     assert resumed["next_run"] == job["next_run"]

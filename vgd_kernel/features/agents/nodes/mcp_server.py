@@ -23,7 +23,6 @@ from vgd_kernel.model.catalog.labels import Label
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.toolkit.python.code_analysis import command_paths
 from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, current, folder_of
 from vgd_kernel.toolkit.security.credentials import CredentialModes
 from vgd_kernel.toolkit.security.guard import Reach
@@ -136,7 +135,7 @@ class McpServer(TargetConfig):
         folder = current.folder if ctx is None else folder_of(ctx.service)
         directory = folder.locate(self.folder)
         if not directory and folder is not NO_FOLDER:
-            directory = str(folder.for_code(command_paths(self.command)).directory)
+            directory = str(folder.directory)
         process = {"command": words, "env": self.variables, "cwd": directory}
         return self._target(address, ctx, asks_people=True, **process)
 

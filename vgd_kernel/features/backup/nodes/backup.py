@@ -65,7 +65,7 @@ class Backup(Node):
         locate = folder_of(ctx.service).locate
         refuse_url(self.to, "Enter the path of a folder on this machine.")
         order = BackupOrder(
-            to=locate(os.path.expanduser(self.to), "append"),  # noqa: PTH111 - empty stays empty
+            to=locate(os.path.expanduser(self.to)),  # noqa: PTH111 - empty stays empty
             keep=self.keep,
             passphrase_file=locate(os.path.expanduser(self.passphrase_file)),  # noqa: PTH111 - likewise
             exclude=tuple(filter(None, map(str.strip, self.exclude.split(",")))),

@@ -395,7 +395,7 @@ class Gateway:
     def _update(self) -> None:
         """Rebuild the routing table, and update the ports, the front server and the workers."""
 
-        def seniority(name: str) -> tuple[bool, float]:  # for deployments of earlier releases
+        def seniority(name: str) -> tuple[bool, float]:  # for routes without a stored claim
             is_elsewhere = any(route.labels for route in self._declared[name])
             return is_elsewhere, self._catalog.get(name).row.created
 

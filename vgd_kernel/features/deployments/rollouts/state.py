@@ -89,8 +89,7 @@ class RolloutState(BaseModel):
         phase: See the module.
         phase_s: The time in this phase.
         trial: The evidence for the fitness functions.
-        behavior: The evidence on statuses, outputs and latency; None if an older release started
-            it.
+        behavior: The evidence on statuses, outputs and latency, if any was collected.
         checks: The latest results of both.
         stage: The index of the share that the canary has reached.
         held_for: The changes for which it is held; empty if it is not.

@@ -272,12 +272,10 @@ class RevisionsHandler(VGDHandler):
 class RevisionHandler(VGDHandler):
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str, number: str) -> None:
-        """Return one revision with its flow, without secrets even if it awaits its migration."""
+        """Return one revision with its flow."""
         platform = await self.platform()
         revision = await platform[Deployments].revision(name, self.path_number("revision", number))
-        table = platform.store[DeploymentTable]
-        flow = await asyncio.to_thread(table.extract_secrets, name, revision.flow)
-        self.answer({**_describe_revision(revision), "flow": flow})
+        self.answer({**_describe_revision(revision), "flow": revision.flow})
 
 
 def _describe_revision(revision: Revision) -> dict[str, Any]:

@@ -1,7 +1,6 @@
 """The tables of deployments and their revisions."""
 
 import json
-import logging
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal
@@ -26,8 +25,6 @@ _REVISIONS = (
     "SELECT deployment, number, flow, labels, environment, owner, created, strict, placement, "
     "origin, devices, models FROM revision"
 )
-
-logger = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,7 +101,7 @@ class DeploymentTable:
         """Return a flow with references in place of its secrets; see `SecretStore.extract`."""
         return self.secrets.extract(flow, _scope(name))
 
-    def _secretless(
+    def secretless(
         self, name: str, flow: list[Entry], environment: Mapping[str, str]
     ) -> tuple[list[Entry], dict[str, str]]:
         """Return the flow and variables without secrets, once a quorum has stored the secrets."""
@@ -115,36 +112,6 @@ class DeploymentTable:
         if references or any(map(has_moved_secrets, flow)):
             wait_until_shared(self.secrets.folder)
         return flow, references
-
-    def move_secrets(self) -> None:
-        """Move the secrets out of revisions of earlier releases, and erase them from the file.
-
-        The rows are marked last, so an interrupted migration is repeated.
-
-        Raises:
-            PlatformError: The secrets or the database cannot be written.
-        """
-        rows = self._database.read("SELECT deployment, number FROM revision WHERE NOT secretless")
-        for key in rows:
-            where = "WHERE deployment = ? AND number = ?"
-            (texts,) = self._database.read(f"SELECT flow, environment FROM revision {where}", key)  # noqa: S608
-            before = tuple(map(json.loads, texts))
-            if (after := self._secretless(key[0], *before)) != before:
-                with self._database.transaction() as connection:
-                    connection.execute(
-                        f"UPDATE revision SET flow = ?, environment = ? {where}",  # noqa: S608
-                        (*map(json.dumps, after), *key),
-                    )
-        if not rows:
-            return
-        if not self._database.erase_old_content():
-            logger.warning(
-                "%s is in use or its disk is full, so it may still contain old passwords. They are "
-                "erased at the next start.", self._database.path,
-            )  # fmt: skip
-            return
-        with self._database.transaction() as connection:
-            connection.execute("UPDATE revision SET secretless = 1 WHERE NOT secretless")
 
     def all(self) -> list[Deployment]:
         return [_deployment(row) for row in self._database.read(f"{_DEPLOYMENTS} ORDER BY name")]
@@ -169,7 +136,7 @@ class DeploymentTable:
     ) -> Revision:
         """Add a revision, creating the deployment if needed, and set it to running."""
         origin, models = origin or Origin(), models or {}
-        flow, references = self._secretless(name, flow, environment)
+        flow, references = self.secretless(name, flow, environment)
         devices = self._as_references(name, devices or DeviceValues())
         with self._database.transaction() as connection:
             row = connection.execute(
@@ -185,8 +152,8 @@ class DeploymentTable:
             )
             connection.execute(
                 "INSERT INTO revision (deployment, number, flow, labels, environment, placement, "
-                "owner, created, strict, origin, devices, models, secretless) "
-                "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 1)",
+                "owner, created, strict, origin, devices, models) "
+                "VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
                 (name, number, json.dumps(flow), json.dumps(placement.labels),
                  json.dumps(references),
                  placement.model_dump_json(exclude={"labels"}, exclude_unset=True),

@@ -235,7 +235,7 @@ class FlowHost:
             folder = folder_on_worker(origin, Path.cwd(), is_local=order.is_local)
             prepared, own_services = await self._environment_of(order)
             if prepared and prepared.bundle.has_data and not order.is_local:
-                folder = folder_for_files(folder, Path.cwd(), order.name)
+                folder = folder_for_files(Path.cwd(), order.name)
             folder.deployed_s = origin.deployed_s
             folder.label, folder.mark = order.name, self._mark
             if running is not None and await self._update_in_place(running, order, kind, folder):

@@ -153,12 +153,11 @@ def _keep_copy(path: Path) -> str:
     return f"A copy was saved as {copy.name}."
 
 
-# The full-text index of a store, and its migration from the earlier index of whole clauses.
+# The full-text index of a store.
 #
 # Triggers index each chunk as it is, so any SQLite client can write. `update_word_index` then
 # reindexes the chunks whose terms differ from their text (see `terms`), and keeps those terms in
-# ``vgd_segments``, because FTS5 needs them to delete the row. Earlier versions can still read and
-# write the file.
+# ``vgd_segments``, because FTS5 needs them to delete the row.
 
 _TABLES = """
 CREATE TABLE {schema}.vgd_segments (id INTEGER PRIMARY KEY, heading TEXT, text TEXT);

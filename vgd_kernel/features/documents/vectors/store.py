@@ -344,7 +344,7 @@ class SqliteStore:
                 vector = None
             else:
                 vector = vector_of(vector)
-                # earlier versions did not record the prefix of a provider's model
+                # a collection may have recorded its model without the prefix
                 is_same = model_parts(model)[0] == target.model
                 is_same |= model == model_parts(target.model)[0]  # a question needs no such prefix
                 _check_fit(target, "" if is_same else model, len(vector))

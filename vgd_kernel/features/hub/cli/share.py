@@ -39,7 +39,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     remove = verbs.add_parser("rm", help="revoke a share")
     hidden = verbs.add_parser("hidden", help="list or release the values that viewers do not see")
     hidden.epilog = "The list of releases and the audit log hold only a digest of each value."
-    confirm = verbs.add_parser("confirm", help="let a share from an earlier release show all data")
+    confirm = verbs.add_parser("confirm", help="let an unconfirmed share show all data")
     for verb in (add, remove, hidden, confirm):
         verb.add_argument(
             "kind",
@@ -115,7 +115,7 @@ def run(arguments: argparse.Namespace) -> int:
     if arguments.verb in ("add", "list") and not all(each.get("is_confirmed") for each in shares):
         titles = dict.fromkeys(each["title"] for each in shares if not each.get("is_confirmed"))
         say(
-            "vgd: note: shares from an earlier release still hide released values and data that "
+            "vgd: note: unconfirmed shares still hide released values and data that "
             f"looks random: {', '.join(titles)}. To show them, run `vgd share confirm KIND NAME`.",
             error=True,
         )

@@ -174,7 +174,7 @@ class Notebook(Node):
                     Path(locate(str(path))),
                     values(msg),
                     offered=offered,
-                    output=Path(locate(self.output, "write")) if self.output else None,
+                    output=Path(locate(self.output)) if self.output else None,
                     inputs=self.inputs,
                     since=since(),
                     progress=lambda text: ctx.status("blue", "dot", text),

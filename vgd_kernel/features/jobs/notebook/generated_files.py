@@ -152,7 +152,7 @@ class GeneratedFiles:
             source = current_source(receipt)
             is_missing = source is not None and not source.is_file()  # it may have moved here
             return is_named or is_missing or is_same_source(receipt, self._source)
-        for each in (file, scheduled_file(file)):  # of an earlier release, or moved with its folder
+        for each in (file, scheduled_file(file)):  # without a receipt, as after a move
             with suppress(OSError, ValueError, TypeError, AttributeError):
                 if self._tabs & _tabs(json.loads(each.read_bytes())):
                     return True

@@ -4,7 +4,7 @@ A flow finds its jobs through the file that is named after it; see `generated_fi
 receipt also has the flow's *origin*: the cell that created it, and the other flows of the notebook.
 A flow counts as renamed if the notebook no longer creates the former name, and the new name has
 appeared since. In the same cell that is enough. Otherwise, most nodes must be unchanged, which also
-covers the receipts of earlier releases, since these have no origin.
+covers receipts without an origin.
 """
 
 from __future__ import annotations

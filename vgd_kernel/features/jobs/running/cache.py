@@ -171,8 +171,6 @@ class NotebookCache:
                     overlaps = pid not in (None, os.getpid()) and pid_exists(pid)
                     is_unfinished = not overlaps and not all(map(self._has, before))
                     follows = file.stat().st_mtime >= continued_s or is_unfinished
-            except FileNotFoundError:  # earlier versions did not record this
-                keys, before, follows = [], [key], False
             except OSError, ValueError, KeyError, TypeError:
                 keys, before, follows = [], [], False
             has_failed = key in keys and not self._has(key)

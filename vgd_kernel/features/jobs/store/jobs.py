@@ -152,22 +152,10 @@ class JobTable:
         """Add a job, or replace the one with its id, and say when it is due next."""
         with self._database.transaction() as connection:
             connection.execute(
-                "INSERT INTO scheduled_job (id, created, due, body, secretless) "
-                "VALUES (?, ?, ?, ?, 1) "
+                "INSERT INTO scheduled_job (id, created, due, body) VALUES (?, ?, ?, ?) "
                 "ON CONFLICT (id) DO UPDATE SET due = excluded.due, body = excluded.body",
                 (job.id, job.created, due, job.model_dump_json()),
             )
-
-    def unmigrated(self) -> list[Job]:
-        """Return the jobs of earlier releases, whose parameters may be plain secrets."""
-        rows = self._database.read("SELECT body, due, had FROM scheduled_job WHERE NOT secretless")
-        return [_read(*row).job for row in rows]
-
-    def finish_migration(self) -> None:
-        """Erase old secrets from the file, and mark all jobs as migrated if that succeeds."""
-        if self._database.erase_old_content():
-            with self._database.transaction() as connection:
-                connection.execute("UPDATE scheduled_job SET secretless = 1")
 
     def remove(self, id: str) -> None:
         """Delete a job and its runs; executed copies remain."""

@@ -78,7 +78,7 @@ class Handler:
 
         # a connection's thread inherits the directory, for files that a query names
         paths = list(quoted_paths(f"{node.setup}\n{node.query}"))
-        folder = folder_of(ctx.service).for_code(paths)
+        folder = folder_of(ctx.service)
         warn_of_settings(database, ctx, folder.path, paths)
         self._circuits = Circuits(ctx) if database.engine == "server" else None
         run: Callable[[Sequence[Message]], Awaitable[Sequence[Outcome]]] = self._run_with_status

@@ -45,7 +45,7 @@ def guarded(node: Sql, database: Database, policy: Policy, service: FindService)
         return database
     names = data_files(node)
     for statement in all_statements(node):
-        strings = [name for name, _ in quoted_paths(statement.text)]
+        strings = list(quoted_paths(statement.text))
         if strings and tree_of(statement, "duckdb") is None:  # any of them may name a file
             names += strings
     folder = folder_of(service).path.absolute()

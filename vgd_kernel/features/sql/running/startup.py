@@ -105,9 +105,7 @@ async def _skip(purpose: Purpose, texts: Sequence[str]) -> list[Any]:
     raise FlowError("Models are not called in a dry run.")
 
 
-def warn_of_settings(
-    database: Database, ctx: Context, folder: Path, paths: Iterable[tuple[str, object]]
-) -> None:
+def warn_of_settings(database: Database, ctx: Context, folder: Path, paths: Iterable[str]) -> None:
     """Warn of a setup that is skipped, and of paths that may resolve in another folder."""
     if database.read_only and database.engine == "server":
         statements = parse_script(database.setup, database.dialect).statements
@@ -117,7 +115,7 @@ def warn_of_settings(
         ctx.log(_SHARED_THREADS, level="warn")
 
 
-def _may_mix_folders(database: str, folder: Path, paths: Iterable[tuple[str, object]]) -> bool:
+def _may_mix_folders(database: str, folder: Path, paths: Iterable[str]) -> bool:
     """Return whether relative paths may resolve in the folder of the database's first opener.
 
     The database's threads keep the working directory that they started with.
@@ -125,4 +123,4 @@ def _may_mix_folders(database: str, folder: Path, paths: Iterable[tuple[str, obj
     if (folder / database).resolve().is_relative_to(folder.resolve()):
         return False
     relative_file = r"(?i)(?!(\w+:)?[/\\]).*\.(parquet|[ct]sv|jsonl?|xlsx|gz)"
-    return any(re.fullmatch(relative_file, path) for path, _ in paths)
+    return any(re.fullmatch(relative_file, path) for path in paths)

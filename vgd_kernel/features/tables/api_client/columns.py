@@ -43,7 +43,7 @@ def schema_of(frame: pd.DataFrame, pagination: str = "") -> str:
 
     Args:
         pagination: A hash of the settings that read it. As the schema's metadata, it needs no new
-            column in the store, and earlier versions ignore it.
+            column in the store.
     """
     fields = [(name, _type_of(frame[[name]])) for name in frame.columns]
     schema = pa.schema(fields, metadata={_PAGINATION: pagination} if pagination else None)

@@ -443,7 +443,7 @@ def _unguard(escaped: Any, rule: Rule) -> Any:
         return escaped
     texts = pc.replace_substring_regex(escaped, *UNGUARD)
     rule.steps.append(UNGUARD)
-    # Earlier releases escaped a lone sign, so appends leave both spellings of it in one file.
+    # A lone sign means the same with and without an apostrophe, so a file may have both.
     is_longer = pc.greater(pc.binary_length(texts), 1)
     if len(pc.unique(texts.filter(is_longer))) < len(pc.unique(escaped.filter(is_longer))):
         rule.caveat = (

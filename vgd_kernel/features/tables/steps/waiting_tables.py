@@ -15,6 +15,7 @@ from weakref import WeakKeyDictionary
 
 from vgd_kernel.features.tables.model import Packing
 from vgd_kernel.features.tables.steps.matcher import InputTable, Matcher
+from vgd_kernel.features.tables.steps.migrations import migrated_input
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import PlatformError
@@ -95,7 +96,7 @@ class WaitingTables:
         return {"msg": msg}
 
     def _restore(self, record: Any, inputs: Collection[str]) -> None:
-        match record:
+        match record := migrated_input(record, self._ctx.time()):
             case _Record(table=table):
                 if any(map(self._is_stopping, self._startup_sources(table))):
                     return  # they restart too, and send it again
@@ -103,8 +104,6 @@ class WaitingTables:
                 if "packed" in record:
                     msg = self._packing().unpack(record["packed"])
                 table = InputTable(input, msg, since_s)
-            case [input, msg]:  # as sql stored it in earlier releases
-                table = InputTable(input, msg, self._ctx.time())
             # This matches only if the wiring is unchanged, because other wires may bring other IDs.
             case {"twins": twins, "wiring": self._wiring}:
                 self._matcher.twins.update(map(frozenset, twins))

@@ -57,7 +57,6 @@ from vgd_kernel.nodes.function._javascript.replicas import NodeContexts
 from vgd_kernel.toolkit.js.inspection import inspect
 from vgd_kernel.toolkit.js.jsonata import compile_jsonata
 from vgd_kernel.toolkit.js.libraries import MomentLibrary
-from vgd_kernel.toolkit.python.code_analysis import quoted_paths
 from vgd_kernel.toolkit.runtime.buffering import Release, derived_id
 from vgd_kernel.toolkit.runtime.context_stores import REPLICATED, AllCommitted
 from vgd_kernel.toolkit.runtime.folders import folder_of
@@ -682,8 +681,7 @@ class FileFunction(JavaScriptFunction):
     """A function that uses the isolate's module ``fs``; its paths start at the flow's folder."""
 
     def __init__(self, config: Function, ctx: Context, *, twin_of: TwinOf) -> None:
-        paths = quoted_paths(config.func + config.initialize)
-        self._folder = folder_of(ctx.service).for_code(paths)
+        self._folder = folder_of(ctx.service)
         super().__init__(config, ctx, twin_of=twin_of)
 
     def _call(self, run: list[JavaScriptFunction], text: bytes, *, settle: bool = False) -> None:

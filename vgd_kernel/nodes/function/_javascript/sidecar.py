@@ -26,7 +26,6 @@ from vgd_kernel.nodes.function._javascript.host import Answers
 from vgd_kernel.nodes.function._javascript.isolate import RUNNING, JavaScriptFunction, apply_effects
 from vgd_kernel.toolkit.js.libraries import engine_for
 from vgd_kernel.toolkit.js.sidecar import Sidecar, SidecarExitedError, Sidecars
-from vgd_kernel.toolkit.python.code_analysis import quoted_paths
 from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, folder_of, module_folder
 
 if TYPE_CHECKING:
@@ -36,7 +35,7 @@ MAX_BATCH = 256
 """Messages per call: enough to amortize its 60 us. All of them fail if the process exits."""
 
 
-def code_limits(ctx: Context, code: str = "") -> FlowLimits:
+def code_limits(ctx: Context) -> FlowLimits:
     """Return the run's limits, with files and ``node_modules`` starting at the flow's folder."""
     limits, folder = limits_of(ctx.service), folder_of(ctx.service)
     if folder is NO_FOLDER or not folder.path.is_dir():
@@ -44,7 +43,7 @@ def code_limits(ctx: Context, code: str = "") -> FlowLimits:
     return replace(
         limits,
         module_folder=limits.module_folder or module_folder(folder),
-        code_folder=str(folder.for_code(quoted_paths(code)).directory),
+        code_folder=str(folder.directory),
     )
 
 
@@ -119,7 +118,7 @@ class SidecarFunction(JavaScriptFunction):
         if ctx.run_id not in _SHARED:
             sidecars: Sidecars = engine_for(ctx.service, Sidecars)
             shared = SharedSidecar(bridge_of(ctx))
-            limits = code_limits(ctx, self._config.func + self._config.initialize)
+            limits = code_limits(ctx)
             shared.engine = sidecars.create(limits, ctx.process_environment, shared)
             _SHARED[ctx.run_id] = shared
         self._shared = _SHARED[ctx.run_id]

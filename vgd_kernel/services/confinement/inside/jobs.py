@@ -371,17 +371,8 @@ def mismatch_advice(error: BaseException) -> str:
     return ""
 
 
-def move_in(path: str, directory: str, former: dict[str, Any], variables: dict[str, str]) -> None:
+def move_in(path: str, directory: str, variables: dict[str, str]) -> None:
     """Set the working directory, import path and variables of an unsandboxed worker."""
-    from vgd_kernel.engine.folder import RunFolder
-    from vgd_kernel.system import patches
-    from vgd_kernel.toolkit.runtime.folders import current
-
     os.environ.update(variables)
     os.chdir(directory)
-    sys.path += [path, *former]
-    if former and directory == path:
-        folder = RunFolder(Path(path), {Path(old): tuple(kinds) for old, kinds in former.items()})
-        patches.runs.acquire()  # for the life of this worker
-        folder.prepare_code()
-        current.folder = folder
+    sys.path.append(path)

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 _MAX_COMMENT_BYTES = 65_535
 _PLACES, _TEMPLATE, _EXTENTS = "\0places", "\0template", "\0extents"
-"""Keys beside the names of the sheets, which are all that earlier releases have stored."""
+"""Keys beside the names of the sheets."""
 
 
 class Extent(NamedTuple):
