@@ -6,7 +6,7 @@ import type { FlowWriter } from './flow.js';
 export interface Pin {
   /** How many messages the node sends each time that it fires. */
   readonly messages: number;
-  /** It was written by release 0.2.0 or earlier and holds only the first rows of a table. */
+  /** It is in format 1 and holds only the first rows of a table. */
   readonly isTruncated: boolean;
 }
 

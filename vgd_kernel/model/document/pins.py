@@ -6,8 +6,8 @@ under the ``vgd`` key of its node. `vgd_kernel.services.pins` writes and reads i
     "vgd": {"pin": {"format": 2, "messages": 1, "json": "[[{\"payload\":7}]]"}}
 
 The messages are in one string (``json``, or ``zlib`` when compressed), because a browser would
-round large integers and reorder keys. Releases up to 0.2.0 ignore this format. They wrote a list
-of messages per output, in the JSON made for display, and that format is still read:
+round large integers and reorder keys. Format 1 is a list of messages per output, in the JSON made
+for display. It cannot be converted, because it may hold only the first rows of a table:
 
     "vgd": {"pin": [[{"payload": 7}]]}
 

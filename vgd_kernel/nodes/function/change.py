@@ -95,7 +95,7 @@ class ChangeRule(Item):
     @model_validator(mode="before")
     @classmethod
     def _upgrade(cls, data: Any) -> Any:
-        """Add the type fields that rules from older versions lack."""
+        """Add the type fields that the rules of older Node-RED flows lack."""
         if not isinstance(data, Mapping):
             return data
         rule = {key: value for key, value in data.items() if value is not None}

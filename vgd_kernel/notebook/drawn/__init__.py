@@ -4,6 +4,6 @@
 `identity`. `rewiring` and `spacing` adapt edits to changed code; `overrides` describes them. The
 `store` saves the edits as a `record` in the notebook's metadata and the flow's output, and in
 `drafts` until the notebook is saved. `ownership` decides which record belongs to a flow, given the
-running `notebook` and its `contents`, and reads the files of version 0.2.0. `flow_edits` is the
+running `notebook` and its `contents`, and `migrations` reads other formats. `flow_edits` is the
 API. `vgd_kernel.notebook.cells` writes edits into code.
 """

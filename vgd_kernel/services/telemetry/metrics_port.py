@@ -1,7 +1,7 @@
 """A port that answers ``GET /metrics`` and nothing else, for processes without a web server.
 
 ``?probe=live`` and ``?probe=ready`` return no metrics and need no token. They are queries so that
-the same probes pass on the images of earlier releases, which ignore the query.
+the same probes pass on the image of any release.
 """
 
 import asyncio

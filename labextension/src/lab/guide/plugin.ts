@@ -10,16 +10,10 @@ import { isObject, textOf } from '../../model/entry.js';
 import { reasonOf } from '../../model/reason.js';
 import { Api } from '../api.js';
 import { CATEGORY, LAUNCHER_SECTION, NO_ARGUMENTS } from '../commands.js';
+import { guideFolder } from '../migrations/guideFolder.js';
 
 /** The folder of the user's copy, whose notebooks are meant to be run and edited. */
 const FOLDER = 'vgd-guide';
-
-/**
- * Earlier releases copied the notebooks without subfolders. Such a copy may have edits, and jobs
- * that refer to its paths, so it stays as it is and the guide goes into a second folder.
- */
-const FIRST_OF_FLAT_COPY = `${FOLDER}/00_first_flow.ipynb`;
-const SECOND_FOLDER = 'vgd-guide-2';
 
 const SHOW_FOLDER = 'filebrowser:go-to-path';
 
@@ -90,7 +84,7 @@ async function bringGuide(api: Api, contents: Contents.IManager): Promise<string
   const atTop = await pathsIn(contents, '');
   const rootIsGuide = CHAPTERS.every(({ file }) => atTop.includes(PathExt.dirname(file)));
   if (rootIsGuide) return '';
-  const folder = await chooseFolder(contents, atTop);
+  const folder = await guideFolder(FOLDER, atTop, () => pathsIn(contents, FOLDER));
   const answer = await api.request('GET', ['guide']);
   const files = isObject(answer) && isObject(answer['files']) ? answer['files'] : {};
   const inFolder = (name: string): string => PathExt.join(folder, name);
@@ -109,17 +103,6 @@ async function bringGuide(api: Api, contents: Contents.IManager): Promise<string
       )
   );
   return folder;
-}
-
-async function chooseFolder(contents: Contents.IManager, atTop: string[]): Promise<string> {
-  if (atTop.includes(SECOND_FOLDER)) return SECOND_FOLDER;
-  if (!atTop.includes(FOLDER)) return FOLDER;
-  if (!(await pathsIn(contents, FOLDER)).includes(FIRST_OF_FLAT_COPY)) return FOLDER;
-  Notification.info(
-    `The new guide is in ${SECOND_FOLDER}. Your earlier copy in ${FOLDER} is unchanged.`,
-    { autoClose: 10_000 }
-  );
-  return SECOND_FOLDER;
 }
 
 async function pathsIn(contents: Contents.IManager, folder: string): Promise<string[]> {

@@ -323,7 +323,7 @@ def canvas_changes(notebook: Path, data: Mapping[str, Any]) -> list[Any]:
     flows = [output.get("data", {}).get(_FLOW_MIME, {}) for output in outputs]
     changes = list(data["metadata"].get("vgd", {}).get("canvases", {}).values())
     changes += [flow.get("changes", flow) for flow in flows if "kept" in flow or "unclear" in flow]
-    # version 0.2.0 stored them in files that belong to a notebook by its name
+    # files that `notebook.drawn.migrations` assigns to a notebook by its name
     files = [
         file.read_text("utf-8", "replace") for file in sorted(notebook.parent.glob("*.canvas.json"))
     ]

@@ -2,7 +2,7 @@
 
 Its steps check the free space, pause the worker, and pack and unpack the files.
 
-The operator runs this file in pods whose image may be of an earlier release, so it imports nothing
+The operator runs this file in pods whose image may be of any release, so it imports nothing
 of the package.
 """
 
