@@ -12,7 +12,7 @@ decides.
 The requests are frozen (`services.cluster.handshake`), because workers of other releases get them.
 
 Different versions read `versions.State` and `trial.Report`, so only add optional fields to them. A
-rollback restores no data: the previous release must be able to open what a worker stores.
+rollback restores no data: the replaced version must be able to open what a worker stores.
 """
 
 from vgd_kernel.feature import Feature

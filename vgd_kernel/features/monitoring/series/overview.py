@@ -182,7 +182,7 @@ def _by_queue(snapshot: Snapshot, flow: str) -> list[Verdict]:
 def _by_outbox(snapshot: Snapshot, deployment: Mapping[str, Any]) -> list[Verdict]:
     if "outboxes" in deployment:
         return [("degraded", deployment["outboxes"]["text"])]
-    # a worker of an older release reports only this
+    # without a report on the outboxes, only the metric shows it
     if snapshot.increase("vgd_node_counted_total", flow=deployment["name"], what="stalled_seconds"):
         return [("degraded", "Its outbox cannot deliver; messages are buffered on disk.")]
     return []
