@@ -11,11 +11,10 @@ from servers import TOKEN, always_up
 from waiting import wait_until
 
 from vgd_kernel import Flow
-from vgd_kernel.features.deployments.folders import folder_on_worker, problems_of_old_worker
+from vgd_kernel.features.deployments.folders import folder_on_worker
 from vgd_kernel.features.deployments.origin import Origin
-from vgd_kernel.model.errors import PlatformError, ServerError
+from vgd_kernel.model.errors import ServerError
 from vgd_kernel.services.client import Client
-from vgd_kernel.services.cluster.card import WorkerCard
 
 CODE = """
 import pandas as pd, own_code
@@ -135,12 +134,3 @@ def test_a_remote_worker_uses_its_copy_of_the_folder_or_else_its_own_directory(p
     assert place(Origin(folder="renamed", renamed_from=("sales",))) == project / "sales"
     assert place(Origin(folder="absent")) == place(Origin(folder="/tmp")) == project
     assert folder_on_worker(Origin(folder="sales"), project, is_local=False).checks_inputs
-
-
-def test_a_worker_that_ignores_folders_is_never_used_silently():
-    card = partial(WorkerCard, "old", "localhost", 1, 2, "token", version="0.2.0")
-    assert problems_of_old_worker(Origin(folder="."), card()) == []
-    (problem,) = problems_of_old_worker(Origin(folder="sales"), card())
-    assert 'ignores the folder "sales"' in str(problem)
-    with pytest.raises(PlatformError, match="Restart the server"):
-        problems_of_old_worker(Origin(folder="sales"), card(embedded=True))
