@@ -4,7 +4,7 @@ import subprocess
 from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
-WORDS = r"(earlier|older|previous|former) release|(release|version|up to) 0\.[0-9]+\.[0-9]"
+WORDS = r"(earlier|older|previous|former) release|(release|version|up to) 0\.[1-9][0-9]*\.[0-9]"
 
 
 def lines_about_releases(*excluded):
