@@ -23,7 +23,7 @@ def snapshot(time_s, **flows):
     for flow, facts in flows.items():
         of, node = {"flow": flow}, {"flow": flow, "node": "n"}
         gauges = {"wanted": 1, "up": 1, "revision": 2, "queued": 0, "queue_limit": 100} | facts
-        errors, stalled_s = gauges.pop("errors", 0), gauges.pop("stalled_s", 0)
+        errors = gauges.pop("errors", 0)
         samples += [Sample(f"vgd_flow_{name}", of, value) for name, value in gauges.items()]
         samples += [
             Sample("vgd_copy_up", of | {"worker": "w"}, 1),
@@ -34,7 +34,6 @@ def snapshot(time_s, **flows):
             Sample("vgd_flow_messages_total", of, 300),
             Sample("vgd_flow_errors_total", of, errors),
             Sample("vgd_node_errors_total", node, errors),
-            Sample("vgd_node_counted_total", node | {"what": "stalled_seconds"}, stalled_s),
             Sample("vgd_flow_latency_seconds_bucket", of | {"le": "0.1"}, 300),
             Sample("vgd_flow_latency_seconds_bucket", of | {"le": "+Inf"}, 300),
         ]
@@ -51,9 +50,9 @@ def healths(overview):
 
 def test_the_worst_flows_come_first_each_with_its_weightiest_reason():
     flows = {"fine": {}, "bad": {"errors": 30}, "full": {"queued": 90}, "quiet": {}, "warned": {}}
-    flows["offline"] = {"stalled_s": 5}
     deployments = [
         *map(deployment, flows),
+        deployment("offline", outboxes={"text": "3 messages wait on disk."}),
         deployment("off", "stopped", desired="stopped"),
         deployment("down", "waiting", reason="No worker has the label gpu."),
     ]
@@ -63,12 +62,12 @@ def test_the_worst_flows_come_first_each_with_its_weightiest_reason():
         alert | {"labels": {"flow": "bad"}},
         alert | {"labels": {"flow": "quiet"}, "silenced": True},
     ]
-    overview = overview_now(snapshot(NOON, **flows), deployments, alerts)
+    overview = overview_now(snapshot(NOON, **flows, offline={}), deployments, alerts)
     assert healths(overview) == [
         ("bad", "failing", '30 % of its messages fail, mostly in "parse".'),
         ("down", "failing", "No worker has the label gpu."),
         ("full", "degraded", "90 messages are queued; the limit is 100."),
-        ("offline", "degraded", "Its outbox cannot deliver; messages are buffered on disk."),
+        ("offline", "degraded", "3 messages wait on disk."),
         ("warned", "degraded", "It is slow."),
         ("fine", "healthy", ""),
         ("quiet", "healthy", ""),

@@ -47,7 +47,7 @@ def overview_now(
             *_by_state(deployment),
             *_by_errors(levels, _worst_node(snapshot, name) if levels.get("errors") else ""),
             *_by_queue(snapshot, name),
-            *_by_outbox(snapshot, deployment),
+            *_by_outbox(deployment),
             *_by_services(deployment),
             *(("degraded", alert["summary"]) for alert in firing[name]),
             *_by_dead_letters(deployment),
@@ -78,7 +78,7 @@ def warnings_of(
         name = deployment["name"]
         causes = {
             "Its queue was nearly full.": _by_queue(snapshot, name),
-            "Messages were waiting in its outbox.": _by_outbox(snapshot, deployment),
+            "Messages were waiting in its outbox.": _by_outbox(deployment),
             "It had an incident, exceeded a limit, or had a rollout on hold.": any(
                 health != "healthy" for health, _ in _by_services(deployment)
             ),
@@ -179,12 +179,9 @@ def _by_queue(snapshot: Snapshot, flow: str) -> list[Verdict]:
     return []
 
 
-def _by_outbox(snapshot: Snapshot, deployment: Mapping[str, Any]) -> list[Verdict]:
+def _by_outbox(deployment: Mapping[str, Any]) -> list[Verdict]:
     if "outboxes" in deployment:
         return [("degraded", deployment["outboxes"]["text"])]
-    # without a report on the outboxes, only the metric shows it
-    if snapshot.increase("vgd_node_counted_total", flow=deployment["name"], what="stalled_seconds"):
-        return [("degraded", "Its outbox cannot deliver; messages are buffered on disk.")]
     return []
 
 
