@@ -1,4 +1,4 @@
-"""Cases recorded from Node-RED 5.0.7, played on the engine, many at once."""
+"""Cases recorded from Node-RED by `nodered_cases.record`, played on the engine, many at once."""
 
 from __future__ import annotations
 

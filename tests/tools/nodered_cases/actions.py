@@ -1,4 +1,4 @@
-"""The network actions of conformance cases: HTTP, TCP, TLS, UDP and WebSocket."""
+"""The actions of conformance cases: files, HTTP, TCP, TLS, UDP and WebSocket."""
 
 import asyncio
 import contextlib
@@ -7,6 +7,7 @@ import socket
 import ssl
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from http.client import HTTPException, HTTPResponse
+from pathlib import Path
 from typing import Any
 
 from vgd_kernel.services.network.http_client import href
@@ -21,6 +22,34 @@ GAP_S = 0.03
 
 def _data(chunk: Any) -> bytes:
     return bytes.fromhex(chunk["hex"]) if isinstance(chunk, Mapping) else str(chunk).encode()
+
+
+def write_file(file: Mapping[str, Any], folder: Path) -> None:
+    """Write a file of a case."""
+    path = folder / file["path"]
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(bytes.fromhex(file["hex"]) if "hex" in file else file["text"].encode())
+
+
+def read_file(path: str, folder: Path) -> dict[str, Any]:
+    """Return a file as a record holds it."""
+    file = folder / path
+    if not file.exists():
+        return {"path": path, "exists": False}
+    data = file.read_bytes()
+    return {"path": path, "hex": data.hex(), "text": data.decode("utf-8", "replace")}
+
+
+async def _write(step: Mapping[str, Any], folder: Path) -> None:
+    await asyncio.sleep(GAP_S)  # a watch polls at round times, and may see a partial file
+    write_file(step, folder)
+
+
+async def _unlink(step: Mapping[str, Any], folder: Path) -> None:
+    (folder / step["path"]).unlink()
+
+
+FILE_ACTIONS = {"write": _write, "unlink": _unlink}
 
 
 async def http(step: Mapping[str, Any], port: str) -> dict[str, Any]:

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
-from nodered_cases.actions import NETWORK_ACTIONS
+from nodered_cases.actions import FILE_ACTIONS, NETWORK_ACTIONS
 from nodered_cases.fixtures import FIXTURES
 from vgd_kernel.model.registry import Registry
 
@@ -22,7 +22,7 @@ _OF_NODEJS = """
     util v8 vm worker_threads zlib
 """.split()  # noqa: SIM905 - easier to read
 
-ACTIONS = frozenset({"deploy", "press", "debug-state", "write", "unlink", *NETWORK_ACTIONS})
+ACTIONS = frozenset({"deploy", "press", "debug-state", *FILE_ACTIONS, *NETWORK_ACTIONS})
 """Actions that the player can carry out."""
 
 

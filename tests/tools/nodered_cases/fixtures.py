@@ -2,12 +2,15 @@
 
 import asyncio
 import contextlib
+import json
 import re
 import shutil
-from collections.abc import Iterable
+import tempfile
+from collections.abc import AsyncIterator, Iterable, Mapping
 from datetime import UTC, datetime, timedelta
 from ipaddress import ip_address
 from pathlib import Path
+from typing import Any
 from urllib.parse import urlsplit
 
 from ports import closed_port, free_port
@@ -31,13 +34,27 @@ def free_ports(text: str) -> dict[str, str]:
     return ports | ({"CLOSED_PORT": str(closed_port())} if "@CLOSED_PORT@" in text else {})
 
 
+@contextlib.asynccontextmanager
+async def prepared(
+    case: Mapping[str, Any], **ports: str
+) -> AsyncIterator[tuple[dict[str, Any], Fixtures]]:
+    """Start a case's fixtures and fill in its placeholders; ``ports`` replace free ones."""
+    with tempfile.TemporaryDirectory(prefix="vgd-case-") as folder:
+        text = json.dumps(case)
+        variables = {"DIR": folder, **free_ports(text), **ports}
+        for name, value in variables.items():
+            text = text.replace(f"@{name}@", value)
+        async with Fixtures(case.get("fixtures", ()), variables, Path(folder)) as fixtures:
+            yield json.loads(text), fixtures
+
+
 class Fixtures:
     """The fixtures of one case; use as ``async with``."""
 
     def __init__(self, names: Iterable[str], ports: dict[str, str], folder: Path) -> None:
         self._names = tuple(names)
-        self._ports = ports
-        self._folder = folder
+        self.ports = ports
+        self.folder = folder
         self._stack = contextlib.AsyncExitStack()
         self._writers: list[asyncio.StreamWriter] = []
         self.proxied: bool | None = False if "proxy" in self._names else None
@@ -47,13 +64,13 @@ class Fixtures:
         async with contextlib.AsyncExitStack() as stack:
             for name in self._names:
                 if name == "mqtt":
-                    port = int(self._ports["MQTT_PORT"])
-                    await stack.enter_async_context(Broker(port, self._folder))
+                    port = int(self.ports["MQTT_PORT"])
+                    await stack.enter_async_context(Broker(port, self.folder))
                 elif name == "cert":
-                    await make_certificate(self._folder)
+                    await make_certificate(self.folder)
                 elif name == "proxy":
                     server = await asyncio.start_server(
-                        self._serve_proxy, "127.0.0.1", int(self._ports["PROXY_PORT"])
+                        self._serve_proxy, "127.0.0.1", int(self.ports["PROXY_PORT"])
                     )
                     stack.push_async_callback(end_connections, self._writers)
                     stack.callback(server.close)
@@ -62,6 +79,10 @@ class Fixtures:
 
     async def __aexit__(self, *error: object) -> None:
         await self._stack.aclose()
+
+    def record(self) -> dict[str, Any]:
+        """Return the fixtures' part of a record."""
+        return {"vars": self.ports} | ({} if self.proxied is None else {"proxied": self.proxied})
 
     async def _serve_proxy(
         self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter

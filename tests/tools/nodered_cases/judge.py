@@ -23,13 +23,24 @@ def judge(case: Mapping[str, Any], record: Mapping[str, Any]) -> str:
             count = actual["counts"][sink]
             if not low <= count <= high:
                 return f"sink {sink}: {count} messages, expected {low} to {high}"
-    for key in _EXPECTED:
-        if case.get("compare") == "count" and key == "expected":
-            continue
-        expected, seen = _canonical(case.get(key)), _canonical(actual.get(key))
-        if expected != seen:
-            return f"{key}\n  expected {_text(expected)}\n  got      {_text(seen)}"
+    for key, seen in _differing(case, actual).items():
+        expected = _canonical(case.get(key))
+        return f"{key}\n  expected {_text(expected)}\n  got      {_text(_canonical(seen))}"
     return ""
+
+
+def changes(case: Mapping[str, Any], record: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the expectations in which a record differs from its case, with their new values."""
+    return _differing(case, _normalise(case, record))
+
+
+def _differing(case: Mapping[str, Any], actual: Mapping[str, Any]) -> dict[str, Any]:
+    keys = _EXPECTED[1:] if case.get("compare") == "count" else _EXPECTED
+    return {
+        key: actual.get(key)
+        for key in keys
+        if _canonical(case.get(key)) != _canonical(actual.get(key))
+    }
 
 
 def _text(value: Any) -> str:

@@ -5,19 +5,17 @@ It also converts values to and from the JSON format of case files.
 
 import asyncio
 import datetime
-import json
 import math
 import os
 import re
-import tempfile
 from collections.abc import Mapping
 from functools import partial
 from pathlib import Path
 from typing import Any
 
-from nodered_cases.actions import GAP_S, NETWORK_ACTIONS
+from nodered_cases.actions import FILE_ACTIONS, NETWORK_ACTIONS, read_file, write_file
 from nodered_cases.case import Case, refuses
-from nodered_cases.fixtures import Fixtures, free_ports
+from nodered_cases.fixtures import prepared
 from vgd_kernel.engine import DeployKind, Run, RunOptions, start
 from vgd_kernel.engine.state.contexts import GLOBAL, Contexts
 from vgd_kernel.model.flow import FlowDocument
@@ -104,7 +102,7 @@ class Player:
         case = self._case
         os.environ.update(self._variables)  # commands see them
         for file in case.get("files", []):
-            self._write(file)
+            write_file(file, self._folder)
         await self._deploy(case["flow"], "full")
         await asyncio.sleep(case.get("after_deploy_ms", 0) / 1000)
         loop = asyncio.get_running_loop()
@@ -199,20 +197,11 @@ class Player:
                 return {"status": press_node(self._run, step["node"], body)}
             case "debug-state":
                 return {"status": switch_node(self._run, step["node"], step["state"])}
-            case "write":
-                # a watch polls at round times, and may see a partial file
-                await asyncio.sleep(GAP_S)
-                self._write(step)
-            case "unlink":
-                (self._folder / step["path"]).unlink()
+            case name if name in FILE_ACTIONS:
+                await FILE_ACTIONS[name](step, self._folder)
             case name:
                 return await NETWORK_ACTIONS[name](step, self._http_port)
         return None
-
-    def _write(self, file: Mapping[str, Any]) -> None:
-        path = self._folder / file["path"]
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_bytes(bytes.fromhex(file["hex"]) if "hex" in file else file["text"].encode())
 
     def _read(self) -> None:
         case = self._case
@@ -221,14 +210,7 @@ class Player:
             contexts = self._run.contexts
             self.record["context"] = [_context(query, contexts) for query in case["read_context"]]
         if "read_files" in case:
-            self.record["files"] = [self._file(path) for path in case["read_files"]]
-
-    def _file(self, path: str) -> dict[str, Any]:
-        file = self._folder / path
-        if not file.exists():
-            return {"path": path, "exists": False}
-        data = file.read_bytes()
-        return {"path": path, "hex": data.hex(), "text": data.decode("utf-8", "replace")}
+            self.record["files"] = [read_file(path, self._folder) for path in case["read_files"]]
 
 
 def _context(query: Mapping[str, Any], contexts: Contexts) -> dict[str, Any]:
@@ -246,17 +228,10 @@ def _context(query: Mapping[str, Any], contexts: Contexts) -> dict[str, Any]:
 
 async def play(case: Case, registry: Registry) -> dict[str, Any]:
     """Play a case and return its record; an exception of the player becomes ``error`` in it."""
-    with tempfile.TemporaryDirectory(prefix="vgd-case-") as folder:
-        text = json.dumps(case)
-        variables = {"DIR": folder, **free_ports(text)}
-        for name, value in variables.items():
-            text = text.replace(f"@{name}@", value)
-        path = Path(folder)
-        async with Fixtures(case.get("fixtures", ()), variables, path) as fixtures:
-            player = Player(json.loads(text), registry, path, variables["HTTP"])
-            await player.play()
-        record = {**player.record, "vars": variables}
-        return record if fixtures.proxied is None else {**record, "proxied": fixtures.proxied}
+    async with prepared(case) as (filled, fixtures):
+        player = Player(filled, registry, fixtures.folder, fixtures.ports["HTTP"])
+        await player.play()
+    return player.record | fixtures.record()
 
 
 def encode(value: Any, path: tuple[Any, ...] = ()) -> Any:
