@@ -164,6 +164,7 @@ lacking(
   `Certificate Cipheriv Decipheriv DiffieHellmanGroup Hash Hmac Sign Verify X509Certificate
   argon2 argon2Sync checkPrime checkPrimeSync createDiffieHellmanGroup decapsulate encapsulate
   generateKey generateKeySync generatePrime generatePrimeSync getCipherInfo getDiffieHellman
-  getFips privateEncrypt publicDecrypt randomUUIDv7 secureHeapUsed setEngine setFips`
+  createMac getFips getMacs parsePKCS12 privateEncrypt publicDecrypt randomUUIDv7 secureHeapUsed
+  setEngine setFips`
 );
 return { crypto };

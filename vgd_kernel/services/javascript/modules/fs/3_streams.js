@@ -81,7 +81,7 @@ globalThis.__parts.lacking(
   fs,
   'fs',
   `Dir FileReadStream FileWriteStream Utf8Stream fchown fchownSync glob globSync lchown
-  lchownSync lutimes lutimesSync mkdtempDisposableSync openAsBlob statfs statfsSync unwatchFile
-  watch watchFile`
+  lchownSync lutimes lutimesSync mkdtempDisposableSync mkstemp mkstempSync openAsBlob openAsBlobSync
+  statfs statfsSync unwatchFile watch watchFile`
 );
 return { fs, 'fs/promises': fs.promises };

@@ -173,6 +173,7 @@ globalThis.__parts.lacking(
   zlib,
   'zlib',
   `ZstdCompress ZstdDecompress createZstdCompress createZstdDecompress zstdCompress
-  zstdCompressSync zstdDecompress zstdDecompressSync`
+  zstdCompressSync zstdDecompress zstdDecompressSync ZipBuffer ZipEntry ZipFile crc32c
+  createZipArchive createZipArchiveSync getMaxZipContentSize setMaxZipContentSize zipFiles`
 );
 return { zlib };
