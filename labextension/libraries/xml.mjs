@@ -2,9 +2,9 @@
 // The package's entry point also defines a stream, which needs Node.js's globals.
 import { SAXParser } from '../../node_modules/sax/dist/esm/parser.js';
 
-const ROOT_CLOSED = Symbol('root closed');
+const ENDED = Symbol('ended');
 
-/** Returns the events of a document up to the end of its root element; throws its first error. */
+/** Returns the events of a document up to the end of its root element, or its first error. */
 globalThis.libraries.xml = text => {
   const events = [];
   let depth = 0;
@@ -12,7 +12,8 @@ globalThis.libraries.xml = text => {
     new SAXParser(true, { trim: false, normalize: false, xmlns: false }),
     {
       onerror(error) {
-        throw error;
+        events.push(['error', error.message, error.cause]);
+        throw ENDED;
       },
       onopentag({ name, attributes }) {
         depth++;
@@ -20,7 +21,7 @@ globalThis.libraries.xml = text => {
       },
       onclosetag(name) {
         events.push(['close', name]);
-        if (--depth === 0) throw ROOT_CLOSED;
+        if (--depth === 0) throw ENDED;
       },
       ontext: characters => events.push(['text', characters]),
       oncdata: characters => events.push(['text', characters], ['cdata'])
@@ -29,7 +30,7 @@ globalThis.libraries.xml = text => {
   try {
     parser.write(text).close();
   } catch (error) {
-    if (error !== ROOT_CLOSED) throw error;
+    if (error !== ENDED) throw error;
   }
   return events;
 };

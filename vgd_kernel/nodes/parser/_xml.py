@@ -40,12 +40,8 @@ def read_xml(text: str, options: Mapping[str, Any], sax: Callable[[str], Any]) -
         builder = _Builder(options)
         if _read_quickly(text, builder):
             return builder.result
-    try:
-        events = sax(text)
-    except ExpressionError as error:
-        raise ThrownError(str(error)) from None
     builder = _Builder(options)
-    for event, *details in events:
+    for event, *details in sax(text):
         getattr(builder, event)(*details)
     return builder.result
 
@@ -72,6 +68,14 @@ def _read_quickly(text: str, builder: _Builder) -> bool:
 def _blanked(declaration: re.Match[str]) -> str:
     """Blank the XML declaration, whose encoding no longer applies to decoded text."""
     return re.sub(r"[^\n]", " ", declaration[0])
+
+
+class _InvalidXmlError(ThrownError):
+    """Invalid XML. A catch node gets the position as ``error.cause``."""
+
+    def __init__(self, text: str, position: dict[str, Any]) -> None:
+        super().__init__(text)
+        self.cause = position
 
 
 class _OwnEntityError(Exception):
@@ -122,6 +126,10 @@ class _Builder:
             shown = _normalized(text) if options["normalize"] else text
             child = {_NAME: "__text__", self._characters: shown}
             element.setdefault(self._children, []).append(child)
+
+    def error(self, message: str, position: dict[str, Any]) -> None:
+        """Raise the error that sax found."""
+        raise _InvalidXmlError(message, position)
 
     def cdata(self) -> None:
         """Mark the innermost element as having text, even if it is only whitespace."""
