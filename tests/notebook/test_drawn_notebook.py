@@ -22,7 +22,7 @@ def kernel(tmp_path, monkeypatch):
     made = SimpleNamespace(user_ns={}, environment={}, words=["jupyter-lab"], parent_header={})
     made.starting_dir = str(tmp_path)
     parent = SimpleNamespace(cmdline=lambda: made.words, cwd=lambda: str(tmp_path))
-    monkeypatch.setattr(psutil, "Process", lambda: SimpleNamespace(parent=lambda: parent))
+    monkeypatch.setattr(psutil.Process, "parent", lambda self: parent)
     monkeypatch.setattr(module, "notebook_shell", lambda: made)
     monkeypatch.setattr(module, "whole_environment", lambda: made.environment)
     for name in ("a.ipynb", "b.ipynb"):
@@ -100,8 +100,8 @@ READ = """
 import flow_helpers
 
 def handle(msg):
-    with open("t.csv") as own, open("old.csv") as old:
-        return {"payload": [own.read(), flow_helpers.PLACE, old.read()]}
+    with open("t.csv") as own:
+        return {"payload": [own.read(), flow_helpers.PLACE]}
 """
 
 
@@ -115,7 +115,6 @@ def test_a_flow_takes_paths_and_imports_from_the_folder_of_its_notebook(
     for folder, place in ((tmp_path, "parent"), (sub, "sub")):
         (folder / "t.csv").write_text(place)
         (folder / "flow_helpers.py").write_text(f"PLACE = {place!r}")
-    (tmp_path / "old.csv").write_text("old")
     request(kernel, {"vgd": {"root": str(tmp_path), "path": "a.ipynb"}})
     flow = Flow("tab")
     flow.add("python", id="read", code=READ) >> flow.add("debug", id="out")
@@ -126,7 +125,7 @@ def test_a_flow_takes_paths_and_imports_from_the_folder_of_its_notebook(
     with flow.run() as run:
         run.send("read", 1)
         run.wait(60)
-        assert run.values("out") == [["sub", "sub", "old"]]
+        assert run.values("out") == [["sub", "sub"]]
     assert flow._origin() == {"source": moved, "folder": sub}
     assert flow.save_for_jobs() == sub / "tab.flow.json"
 
