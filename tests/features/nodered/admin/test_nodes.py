@@ -2,6 +2,7 @@
 
 import pytest
 
+from vgd_kernel.features.community.installation import NODE_RED_VERSION
 from vgd_kernel.features.nodered.admin.node_sets import node_sets
 from vgd_kernel.model import installed
 
@@ -10,7 +11,9 @@ JSON = {"Accept": "application/json"}
 
 
 async def test_every_installed_type_is_in_one_set():
-    listed = [name for node_set in node_sets(installed(), "5.0.7") for name in node_set.types]
+    listed = [
+        name for node_set in node_sets(installed(), NODE_RED_VERSION) for name in node_set.types
+    ]
     assert len(listed) == len(set(listed))
     classes = installed().classes
     assert {name for name in classes if not classes[name].spec.hidden} <= set(listed)
@@ -21,7 +24,8 @@ async def test_the_sets_are_listed_as_node_red_lists_them(server):
     assert status == 200
     assert {
         "id": "node-red/link", "name": "link", "types": ["link in", "link out", "link call"],
-        "enabled": True, "local": False, "user": False, "module": "node-red", "version": "5.0.7",
+        "enabled": True, "local": False, "user": False, "module": "node-red",
+        "version": NODE_RED_VERSION,
     } in found  # fmt: skip
     own = next(node_set for node_set in found if node_set["types"] == ["dataframe"])
     assert (own["module"], own["local"]) == ("visualgriddev", True)
