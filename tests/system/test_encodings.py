@@ -34,19 +34,10 @@ def test_small_western_tables(encoding, mark):
             assert_decoded((mark + text).encode(encoding), text)
 
 
-@pytest.mark.parametrize(
-    ("encoding", "text"),
-    [
-        ("cp932", "都市,数量\n東京,3\nおおさか,4\nポンプ,5\n"),
-        ("euc_jp", "都市,数量\n東京,3\nおおさか,4\nポンプ,5\n"),
-        ("gbk", "城市,数量\n北京,3\n上海,4\n广州,5\n"),
-        ("big5", "城市,數量\n臺北,3\n高雄,4\n"),
-        ("cp949", "도시,수량\n서울,3\n부산,4\n"),
-    ],
-    ids=lambda value: value if value.isascii() else "",
-)
-def test_east_asian_code_pages(encoding, text):
-    assert_decoded(text.encode(encoding), text)
+@pytest.mark.parametrize("word", ["Köln", "Peña", "François", "Århus", "Größe", "AÇÃO"])
+def test_windows_1252_is_not_taken_for_an_east_asian_code_page(word):
+    text = f"Year;City;Price\n2024;{word};1.200,50\n2024;Bonn;3,25\n2023;{word};7\n"
+    assert_decoded(text.encode("cp1252"), text)
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "cp1252"])

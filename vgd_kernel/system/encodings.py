@@ -10,9 +10,8 @@ _MARKS = {
 
 _CANDIDATES = (
     "ascii", "utf-8", "utf-8-sig", "utf-16", "utf-16-be", "utf-16-le", "utf-32", "cp1252",
-    "cp932", "euc_jp", "cp949", "gb18030", "big5",
 )  # fmt: skip
-"""With any other single-byte code page, chardet misreads Western tables that have few accents."""
+"""With any other code page, chardet misreads Western tables that have few accents."""
 
 _WESTERN_UTF8 = re.compile(rb"[\xc2\xc3][\x80-\xbf]|\xe2[\x80\x82][\x80-\xbf]")
 

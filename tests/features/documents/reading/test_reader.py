@@ -141,9 +141,9 @@ def test_a_text_is_the_same_in_every_encoding(encoding):
 
 
 def test_an_encoding_that_was_guessed_is_named():
-    text = "ポンプは二千時間ごとに点検してください。"
-    assert documents("a.txt", text.encode("cp932")) == [
-        {"text": text, "metadata": {"encoding": "cp932"}}
+    text = "Die Pumpe muss alle 2000 Stunden geprüft werden."
+    assert documents("a.txt", text.encode("cp1252")) == [
+        {"text": text, "metadata": {"encoding": "cp1252"}}
     ]
 
 

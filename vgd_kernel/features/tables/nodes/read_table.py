@@ -117,8 +117,8 @@ class ReadTable(TableFileNode):
     - A last row labeled `Total` or `Average` is skipped if one of its numbers fits its column
       within 0.1%, and one without a label if all are sums. A second summary row is then skipped
       too, as is a single text below a total or an empty row. Set **Footer rows** to decide.
-    - Unicode, Windows-1252 and the Chinese, Japanese and Korean code pages are detected. Any other
-      file is read as Windows-1252 unless you set **Encoding**, such as `cp1250` or `cp1251`.
+    - A file that is not Unicode is read as Windows-1252, unless you set **Encoding**, such as
+      `cp1250`, `cp1251` or `cp932`.
     - A cell that is merged across rows fills each of them.
     - A CSV file with only a header has no types, unless you set them.
     - A row that is wider than the header adds a column, with a warning.
