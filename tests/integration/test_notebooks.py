@@ -298,7 +298,7 @@ def test_the_plant_has_a_ticket_for_each_anomaly_and_rejects_a_bad_model(guide: 
     assert good["verdict"] in ("passed", "too little traffic")
     assert bad == {"version": good["version"] + 1, "verdict": "rolled back"}
     no_warning, warning = results["warnings"]
-    assert no_warning is None
+    assert no_warning == ""
     assert "rolled back after reaching 1 of 3 devices: alarm rate: 1 vs. 0" in warning
     totals = results["totals"]
     assert totals["tickets"] == totals["anomalies"]

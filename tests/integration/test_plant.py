@@ -280,7 +280,7 @@ def test_every_alarm_is_accounted_for_through_crashes_restarts_and_a_bad_model(p
 
     # 3. A good model reaches all devices. A bad one is rejected while a device is down.
     good = plant.run_night(labeled_readings(1000))
-    assert (good["results"]["version"], good.get("warning")) == (2, None)
+    assert (good["results"]["version"], good["warning"]) == (2, "")
     plant.kill_device("pump-3")
     plant.wait_for_state("pump-3", "offline")
     in_inches = labeled_readings(1500).eval("vibration = vibration / 25.4")

@@ -55,7 +55,7 @@ async def test_two_runs_show_the_rows_that_a_merge_has_lost(jobs, jp_root_dir, s
     plain = await jobs.run()
     await jobs.call("PATCH", "/jobs/{id}", id=jobs.id, body={"record_pandas": True})
     first = await jobs.run()
-    assert (first["state"], first["files"], first.get("warning")) == ("succeeded", [], None)
+    assert (first["state"], first["files"], first["warning"]) == ("succeeded", [], "")
     assert outputs_of(jp_root_dir, first) == outputs_of(jp_root_dir, plain)
 
     (jp_root_dir / "customers.csv").write_text("customer,region\nAdaeze,North\n")
