@@ -14,6 +14,7 @@ from vgd_kernel.testing import run_node
 pytestmark = pytest.mark.asyncio
 
 DAY = datetime.datetime(2026, 1, 1, tzinfo=datetime.UTC)
+NEXT_DAY = DAY + datetime.timedelta(1)
 
 
 async def passed(values: list[Any], **config: Any) -> list[Any]:
@@ -27,8 +28,9 @@ async def passed(values: list[Any], **config: Any) -> list[Any]:
         ({"func": "rbe"}, [1, 1, "1", 2, 2, 1], [1, "1", 2, 1]),
         ({"func": "rbei"}, [1, 1, 2], [2]),
         ({"func": "rbe"}, [{"a": [1, b"x"]}, {"a": [1, b"x"]}, {"a": [1]}], 2),
-        ({"func": "rbe"}, [{}, None, None, [], [1]], [None, [], [1]]),
-        ({"func": "rbe"}, [{"d": DAY}, {"d": DAY + datetime.timedelta(1)}], [{"d": DAY}]),
+        ({"func": "rbe"}, [{}, None, None, [], [1]], [{}, None, [], [1]]),
+        ({"func": "rbe"}, [{"d": DAY}, {"d": DAY}, {"d": NEXT_DAY}], [{"d": DAY}, {"d": NEXT_DAY}]),
+        ({"func": "rbe"}, [DAY.date(), DAY.date(), NEXT_DAY.date()], [DAY.date(), NEXT_DAY.date()]),
         ({"func": "rbe"}, [True, 1, "", 0], [True, 1, "", 0]),
         ({"func": "deadband", "gap": "5"}, [0, 5, 5.1, 1, 0], [0, 5.1, 0]),
         ({"func": "deadbandEq", "gap": "5"}, [0, 4, 5], [0, 5]),

@@ -24,7 +24,7 @@ async def run(value: Any, config: dict[str, Any], **extra: Any) -> NodeOutcome:
 @pytest.mark.parametrize(
     ("config", "expected"),
     [
-        ({"tag": "li"}, ["One <b>&#xE9;</b><br/>", "Two &amp; 2", ""]),
+        ({"tag": "li"}, ["One <b>é</b><br/>", "Two &amp; 2", ""]),
         ({"tag": "li", "ret": "text"}, ["One é", "Two & 2", ""]),
         ({"tag": "li", "ret": "attr"}, [{"a": "1"}, {}, {}]),
         ({"tag": "p", "ret": "attr"}, [{"hidden": ""}]),

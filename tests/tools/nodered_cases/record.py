@@ -38,8 +38,10 @@ Record = dict[str, Any]
 class NodeRed:
     """A Node-RED process that plays one case at a time; see ``recorder.cjs``."""
 
-    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, port: str):
-        self._reader, self._writer, self._port = reader, writer, port
+    def __init__(
+        self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter, port: str, log: Path
+    ) -> None:
+        self._reader, self._writer, self._port, self._log = reader, writer, port, log
 
     async def play(self, case: Case) -> Record:
         """Return the record of a case.
@@ -58,7 +60,7 @@ class NodeRed:
                 while (line := await self._reader.readline()).startswith(b'{"number"'):
                     actions.create_task(self._act(**json.loads(line), folder=fixtures.folder))
             if not line:
-                raise ConnectionError("Node-RED has ended")
+                raise ConnectionError(f"Node-RED has ended:\n{self._log.read_text('utf-8')}")
             return json.loads(line)["record"] | fixtures.record()
 
     def _tell(self, **message: Any) -> None:
@@ -81,7 +83,8 @@ async def node_red(installation: Installation) -> AsyncIterator[NodeRed]:
     ours, theirs = socket.socketpair()
     port, script = str(free_port()), Path(__file__).with_name("recorder.cjs")
     with tempfile.TemporaryDirectory(prefix="vgd-node-red-") as folder:
-        with theirs:
+        log = Path(folder, "errors.log")
+        with theirs, log.open("wb") as errors:
             fd = theirs.fileno()
             process = await start(
                 (installation.node, script, str(fd), installation.red.parent, folder, port),
@@ -89,11 +92,11 @@ async def node_red(installation: Installation) -> AsyncIterator[NodeRed]:
                 env={"PATH": searchable_path(os.environ), "HOME": folder, "TZ": "UTC"},
                 pass_fds=(fd,),
                 stdout=DEVNULL,
-                stderr=None,
+                stderr=errors,
             )
         reader, writer = await asyncio.open_connection(sock=ours, limit=2**28)
         try:
-            yield NodeRed(reader, writer, port)
+            yield NodeRed(reader, writer, port, log)
         finally:
             writer.close()
             await process.stop()

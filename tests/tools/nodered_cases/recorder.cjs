@@ -81,8 +81,10 @@ function decode(value) {
 }
 
 function log({ level, id, msg }) {
-  if (id && playing?.test.watch_log?.includes(LEVELS[level]))
-    playing.record.logs.push({ level: LEVELS[level], id, msg: String(msg) });
+  if (!id || !playing?.test.watch_log?.includes(LEVELS[level])) return;
+  const isData = typeof msg === 'object' && !types.isNativeError(msg);
+  const text = isData ? JSON.stringify(msg) : String(msg ?? '(undefined)');
+  playing.record.logs.push({ level: LEVELS[level], id, msg: text });
 }
 
 function watch() {

@@ -29,11 +29,6 @@ class _Listener:
     scope: Any
     uncaught: bool
 
-    @property
-    def order(self) -> tuple[bool, bool]:
-        """The sort key: scoped listeners first, ``uncaught`` ones last."""
-        return (self.scope is None, self.uncaught and self.scope is None)
-
 
 class Routing:
     """The catch, status and complete nodes of a run.
@@ -75,7 +70,7 @@ class Routing:
                     if _completes_beside(nodes.get(id), node):
                         self.completes.setdefault(id, []).append(node)
         for listeners in self._catches.values():
-            listeners.sort(key=lambda listener: listener.order)
+            listeners.sort(key=lambda listener: listener.scope is None)  # scoped ones first
 
     @property
     def has_catches(self) -> bool:
@@ -205,7 +200,7 @@ class Routing:
             reporter = self._nodes.get(container) if is_instance else None
 
     def _in_scope(self, listeners: list[_Listener], reporter: RunningNode) -> list[_Listener]:
-        """Return the listeners whose scope includes a node, nearest group first."""
+        """Return the listeners whose scope includes a node, nearest first, ``uncaught`` last."""
         around = []
         group = self._flow.groups.get(reporter.group)
         while group is not None and group["id"] not in around:
@@ -219,7 +214,7 @@ class Routing:
             if scope == "group" and group_id and group_id not in around:
                 continue
             ranked.append((around.index(group_id) if group_id in around else len(around), listener))
-        ranked.sort(key=lambda item: item[0])
+        ranked.sort(key=lambda item: (item[0], item[1].uncaught))
         return [listener for _, listener in ranked]
 
 

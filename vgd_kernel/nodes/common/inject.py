@@ -45,6 +45,7 @@ from vgd_kernel.toolkit.values.typed_inputs import (
     compile_input,
     compile_target,
     constant_input,
+    is_plain_property,
     raising,
 )
 
@@ -318,7 +319,7 @@ def _report_invalid(ctx: Context, expression: str) -> None:
 
 def _is_constant(path: str, kind: str) -> bool:
     """Return whether this sets a top-level property to an immutable value."""
-    return kind in ("str", "num", "bool") and path.isidentifier() and path != "msg"
+    return kind in ("str", "num", "bool") and is_plain_property(path)
 
 
 def compile_fill(ctx: Context, path: str, value: Any, kind: str) -> Fill | None:

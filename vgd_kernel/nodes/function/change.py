@@ -35,6 +35,7 @@ from vgd_kernel.toolkit.values.typed_inputs import (
     compile_target,
     constant_input,
     environment_text,
+    is_plain_property,
     parse_json,
 )
 
@@ -309,7 +310,7 @@ def compile_rule(rule: ChangeRule, ctx: Context) -> list[Step]:
 
 def constant_of(rule: ChangeRule) -> tuple[str, str | float] | None:
     """Return (name, value) if a rule sets a top-level property to a scalar: the fast path."""
-    is_set = rule.t == "set" and rule.pt == "msg" and rule.p.isidentifier()
+    is_set = rule.t == "set" and rule.pt == "msg" and is_plain_property(rule.p)
     if not is_set or rule.to is None or rule.tot not in (None, "", "str", "num", "bool"):
         return None
     value = constant_input(rule.to, rule.tot) if rule.tot in ("num", "bool") else rule.to
@@ -367,7 +368,7 @@ def _set_step(
     path: str, target: Target, value: Any, kind: str, ctx: Context, *, copy: bool = False
 ) -> Step:
     evaluate = _value(value, kind, ctx)
-    if target == "msg" and path.isidentifier() and not copy and kind in ("msg", "jsonata"):
+    if target == "msg" and is_plain_property(path) and not copy and kind in ("msg", "jsonata"):
         return _set_plain(path, evaluate)
     put = _putter(path, target, ctx)
 
@@ -410,7 +411,7 @@ def _putter(
     path: str, target: Target, ctx: Context, *, warns: bool = True
 ) -> Callable[[Message, Any], bool]:
     """Return a setter that returns whether to keep processing the message."""
-    if target == "msg" and path.isidentifier() and path != "msg":
+    if target == "msg" and is_plain_property(path):
         return _plain_putter(path)
     put = compile_target(path, target, ctx)
 
@@ -466,7 +467,7 @@ def _move_steps(rule: ChangeRule, ctx: Context) -> list[Step]:
             _delete_step(rule.p, rule.pt, ctx),
         ]
     between = "_temp_move"
-    if kind == "msg" and rule.p.isidentifier() and to.isidentifier() and "msg" not in (rule.p, to):
+    if kind == "msg" and is_plain_property(rule.p) and is_plain_property(to):
         return [_move_plain(rule.p, to, between)]
     return [
         _set_step(between, kind, rule.p, rule.pt, ctx),

@@ -9,7 +9,7 @@ from pydantic import Field
 from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import Flag, NumberText, PathText
 from vgd_kernel.model.form import hint
-from vgd_kernel.toolkit.js.values import to_number, to_text, whole
+from vgd_kernel.toolkit.js.values import to_number, to_text, type_name, whole
 from vgd_kernel.toolkit.values.typed_inputs import compile_input, compile_target
 
 _NUMBERS = frozenset({int, float})
@@ -18,8 +18,9 @@ _NUMBERS = frozenset({int, float})
 class Range(Node):
     """Maps a number from one range to another, linearly.
 
-    **Input**: a number or a numeric string in the property. A message without the property is
-    passed on unchanged. Any other value is logged, and the message is dropped.
+    **Input**: a number, a numeric string or a boolean in the property. A message without the
+    property is passed on unchanged. Any other value, such as null or an empty string, is logged,
+    and the message is dropped.
 
     **Output**: the message with the scaled number. Depending on **Action**, a value outside the
     input range is scaled like any other, limited to the target range, wrapped within the target
@@ -33,7 +34,7 @@ class Range(Node):
         icon="range",
         reaches="nothing",
         shares="nothing",
-        accepts={"=property": ("number", "string", "boolean", "array")},
+        accepts={"=property": ("number", "string", "boolean")},
         gives={"=property": ("number",)},
         keeps=True,
         tags=("scale", "map", "clamp", "limit", "number"),
@@ -79,7 +80,7 @@ class Range(Node):
             if value is UNDEFINED:
                 send(msg)
                 return
-            number = float(value if type(value) in _NUMBERS else to_number(value))
+            number = float(value if type(value) in _NUMBERS else _reading(value))
             if number != number:  # only NaN differs from itself
                 ctx.log(f"Not a number: {to_text(value)}", msg=msg)
                 return
@@ -111,6 +112,13 @@ class Range(Node):
             out_from = _ceil(out_from)
             out_to = -_ceil(-out_to)  # rounds down
         return low, high, out_from, out_to
+
+
+def _reading(value: Any) -> float:
+    """Return a value as a number. Unlike `to_number`, it is NaN for null, blank text and arrays."""
+    kind = type_name(value)
+    is_reading = kind in ("number", "boolean") or (kind == "string" and to_text(value).strip())
+    return to_number(value) if is_reading else math.nan
 
 
 def _ceil(number: float) -> float:

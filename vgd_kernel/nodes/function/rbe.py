@@ -1,5 +1,6 @@
 """The filter node: lets a message pass when its value changes, or changes enough."""
 
+import datetime
 import math
 from collections.abc import Callable, Mapping
 from functools import cache, partial
@@ -20,16 +21,18 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import AnyChoice, PathText, Text, checked, has_environment
 from vgd_kernel.model.form import hint
-from vgd_kernel.toolkit.js.kinds import ErrorValue, Lent
+from vgd_kernel.toolkit.js.kinds import ErrorValue, Lent, ObjectValue
 from vgd_kernel.toolkit.js.values import (
     in_order,
     parse_float,
     strict_equal,
+    to_milliseconds,
     to_number,
     to_text,
     truthy,
     type_name,
 )
+from vgd_kernel.toolkit.values.table_values import native_value
 from vgd_kernel.toolkit.values.typed_inputs import compile_input
 
 _NO_IDENTITY = "It cannot tell whether two functions or handles are the same. Compare only data."
@@ -156,12 +159,11 @@ class Rbe(Node):
     ) -> bool:
         known = key in previous or self.func != "rbei"
         before = previous.get(key, UNDEFINED)
-        if type_name(value) == "object":
-            if type_name(before) != "object":
-                before = previous[key] = {}
-            equal = same(value, before, warn)
-        else:
-            equal = strict_equal(value, before)
+        equal = (
+            same(value, before, warn)
+            if type_name(value) == "object"
+            else strict_equal(value, before)
+        )
         if not equal:
             # Node-RED's clone of an error is an empty object
             previous[key] = {} if isinstance(value, ErrorValue) else clone_value(value)
@@ -190,8 +192,7 @@ class Rbe(Node):
 def same(left: Any, right: Any, on_doubt: Callable[[], None] = lambda: None) -> bool:
     """Return whether two values are deeply equal.
 
-    Numbers are equal to numbers only. Dates have no keys of their own, so any two are the same,
-    as in Node-RED.
+    Numbers are equal to numbers only, and dates to dates of the same millisecond.
     """
     if strict_equal(left, right):
         return True
@@ -208,12 +209,24 @@ def same(left: Any, right: Any, on_doubt: Callable[[], None] = lambda: None) -> 
         )
     if isinstance(left, _BINARY) or isinstance(right, _BINARY):
         return isinstance(left, _BINARY) and isinstance(right, _BINARY) and left == right
+    if (moment := _moment(left)) is not None or _moment(right) is not None:
+        return moment == _moment(right)
     if type_name(left) != "object" or type_name(right) != "object":
         return False
     one, two = _items(left), _items(right)
     return one.keys() == two.keys() and all(
         same(value, two[key], on_doubt) for key, value in one.items()
     )
+
+
+def _moment(value: Any) -> float | None:
+    """Return the milliseconds of a date, which are NaN if it is invalid; None for other values."""
+    if isinstance(value, ObjectValue) and value.kind == "date":
+        return math.nan if value.held[0] is None else value.held[0]
+    value = native_value(value)
+    if type(value) is datetime.date:
+        value = datetime.datetime.combine(value, datetime.time())
+    return to_milliseconds(value) if isinstance(value, datetime.datetime) else None
 
 
 def _items(value: Any) -> Mapping[Any, Any]:

@@ -584,9 +584,7 @@ def _place_test(operator: str, one: Evaluate, two: Evaluate) -> Test:
     def test(value: Any, msg: Message) -> bool:
         parts = msg.get("parts", UNDEFINED)
         if parts is None:
-            raise ThrownError(
-                "Cannot read properties of null (reading 'hasOwnProperty')", kind="TypeError"
-            )
+            raise ThrownError("Cannot convert undefined or null to object", kind="TypeError")
         if parts is UNDEFINED:
             name = "count" if operator == "tail" else "index"
             raise ThrownError(

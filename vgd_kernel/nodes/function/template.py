@@ -29,6 +29,7 @@ from vgd_kernel.toolkit.values.typed_inputs import (
     Put,
     compile_target,
     environment_text,
+    is_plain_property,
     parse_json,
     raising,
 )
@@ -146,7 +147,7 @@ class Template(Node):
         json, plain = self.output == "json", self.syntax != "mustache"
         render = renderer(self.template, ctx, json=json, plain=plain)
         plainly = own and self.output == "str" and self.fieldType == "msg"
-        if plainly and self.field.isidentifier() and self.field != "msg":
+        if plainly and is_plain_property(self.field):
             field = self.field
 
             def receive_text(msg: Message) -> None:

@@ -2,11 +2,13 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from functools import partial
 from typing import Any
 
 from vgd_kernel.model import Context, Message, clone
 from vgd_kernel.model.errors import ExpressionError, RequestError
 from vgd_kernel.model.form import Form, hint
+from vgd_kernel.system.tasks import cancel_and_wait
 from vgd_kernel.toolkit.net.http import MessageSocket
 from vgd_kernel.toolkit.values.typed_inputs import parse_json
 
@@ -38,27 +40,32 @@ class Sockets:
         self._start: Callable[[], None] | None = None
         self._latest: MessageSocket | None = None
         self._connects = False
-        self._closings = 0
+        self._task: asyncio.Task[Any] | None = None
 
     # users
 
     def join(self, ctx: Context, *, sends: bool) -> None:
         """Register a node that shows the status and, with ``sends``, outputs incoming messages.
 
-        As in Node-RED, a client connects for each node up to the first websocket in node. It
-        therefore has two connections if its websocket out node was created first.
+        A client is connected from its first node to its last.
         """
         self._shows.append(ctx)
-        ctx.on_close(ctx.status)
-        first = not self._senders
+        ctx.on_close(partial(self._leave, ctx))
         if sends:
             self._senders.append(ctx)
             if self._is_server or self._open:  # a listener without clients is red, but works
                 ctx.report_ready()
             else:
                 ctx.report_starting("connecting")
-        if first and self._start is not None:
+        if len(self._shows) == 1 and self._start is not None:
             self._start()
+
+    async def _leave(self, ctx: Context) -> None:
+        ctx.status()
+        self._shows = [each for each in self._shows if each is not ctx]
+        self._senders = [each for each in self._senders if each is not ctx]
+        if not self._shows and self._task is not None:
+            await cancel_and_wait(self._task)
 
     def _show(self, event: str, id: str) -> None:
         details = {"event": event, "_session": {"type": "websocket", "id": id}}
@@ -92,7 +99,7 @@ class Sockets:
         """Connect when a node needs a socket, and reconnect when one closes."""
 
         async def run() -> None:
-            self._connects = True
+            self._connects, self._task = True, asyncio.current_task()
             try:
                 opened = await open_socket()
             except RequestError as error:
@@ -110,10 +117,8 @@ class Sockets:
                     await self.handle(opened)
                 finally:
                     await opened.close()
-            self._closings = closing = self._closings + 1
             await asyncio.sleep(reconnect_s)
-            if closing == self._closings:  # if several closed, reopen only one
-                connect()
+            connect()
 
         def connect() -> None:
             self._ctx.spawn(run(), source=True)
@@ -121,29 +126,24 @@ class Sockets:
         self._start = connect
 
     def _received(self, id: str, data: str | bytes) -> None:
-        value = self._message(data) if self.whole else {"payload": data}
-        if isinstance(value, list):  # emitted unchanged, although its items are not messages
-            for ctx in self._senders:
-                ctx.emit([value])
-            return
-        msg: Message = value
+        msg = self._message(data) if self.whole else {"payload": data}
         msg["_session"] = {"type": "websocket", "id": id}
         for number, ctx in enumerate(self._senders):
             own = clone(msg) if number else msg
             own.setdefault("_msgid", ctx.new_id())
             ctx.send(own)
 
-    def _message(self, data: str | bytes) -> Any:
+    def _message(self, data: str | bytes) -> Message:
         try:
             value: Any = parse_json(data if isinstance(data, str) else data.decode())
         except ExpressionError, UnicodeDecodeError:
             value = data
-        return value if isinstance(value, (dict, list)) else {"payload": value}
+        return value if isinstance(value, dict) else {"payload": value}
 
     # sending
 
     def broadcast(self, data: str | bytes) -> None:
-        """Send to all clients of a listener, or on a client's latest connection.
+        """Send to all clients of a listener, or on a client's connection.
 
         As in Node-RED, a failure is logged only while a client is connecting.
         """

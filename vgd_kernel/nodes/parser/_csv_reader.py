@@ -6,7 +6,7 @@ The options, column names and quoting that the CSV writers share are also here.
 import math
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any, Protocol
 
 from vgd_kernel.model import UNDEFINED, Context, Message, clone
@@ -107,8 +107,10 @@ class CsvInput:
         """Parse a message and send its rows. Return False if all of it was skipped."""
         text: str = msg["payload"]
         parts = msg["parts"] if isinstance(msg.get("parts"), Mapping) else None
+        if parts and not self._one and parts.get("type") in ("array", "object"):
+            parts = None  # each item is a text of its own, not a line
         index = parts.get("index", 0) if parts else 0
-        if not index:
+        if not index or isinstance(self._reader, RfcReader):
             text = text.removeprefix(BOM)
         count = parts.get("count") if parts else None
         start = self._reader.begin(text, index)
@@ -124,7 +126,7 @@ class CsvInput:
             self._send_rows(msg, parsed)
             return True
         if is_line:
-            self.pending += parsed.to_buffer
+            self.pending += parsed.rows
         if is_line and index + 1 != count:
             if isinstance(self._reader, LegacyReader):
                 msg["payload"] = parsed.rows
@@ -202,14 +204,11 @@ class Rows:
         rows: One object per non-empty line.
         columns: The column names as a CSV line.
         damaged: A quote was not closed, so the rows are probably wrong.
-        to_buffer: The rows to buffer if the text is one line of a sequence. As in Node-RED, legacy
-            mode omits rows that end with a line break.
     """
 
     rows: list[dict[str, Any]]
     columns: str
     damaged: bool = False
-    to_buffer: list[dict[str, Any]] = field(default_factory=list)
 
 
 # The column names of a csv node in Node-RED's older mode.
@@ -297,7 +296,7 @@ class LegacyReader:
         return 0
 
     def read(self, text: str, *, skipped: int, first: bool) -> Rows:
-        before, whole_text = "\n", text
+        before = "\n"
         if first:
             text = self._without_skipped(text, skipped)
         if first and text and self._options.header_in:
@@ -306,15 +305,9 @@ class LegacyReader:
             self._names.take(line, self._options.separator)
             before, text = text[len(line) : len(line) + 1], text[len(line) + 1 :]
         names, rows = self._names, list[dict[str, Any]]()
-        if text is whole_text and text.startswith(self._options.separator):
-            names.make(0)
-            if names.current[0]:  # Node-RED looks at the character before the first one
-                missing = "Cannot read properties of undefined (reading 'includes')"
-                raise ThrownError(missing, kind="TypeError")
         row: dict[str, Any] = {}
         column = 0
         closed = True
-        ended = 0
         for cell, end, outside in self._cells(text, before):
             closed = outside
             names.make(column)
@@ -322,12 +315,10 @@ class LegacyReader:
                 self._put(row, names.current[column], cell)
             column += 1
             if end != self._options.separator:
-                if end:
-                    ended = len(rows) + bool(row)
                 if row:
                     rows.append(row)
                 row, column = {}, 0
-        return Rows(rows, names.line, damaged=not closed, to_buffer=rows[ended:])
+        return Rows(rows, names.line, damaged=not closed)
 
     def _without_skipped(self, text: str, skipped: int) -> str:
         for _ in range(max(self._options.skip - skipped, 0)):
@@ -353,7 +344,7 @@ class LegacyReader:
                 if before == _QUOTE and not outside:
                     cell += _QUOTE
             elif outside:
-                empty = before == separator or (character == separator and before == "\n")
+                empty = before == separator or (character == separator and before in "\r\n")
                 yield None if empty else cell, character, True
                 cell = ""
             else:
@@ -503,7 +494,7 @@ def read_rows(text: str, names: list[Cell], options: CsvOptions, *, start: int) 
     if names in ([], [""]) and lines:
         names = [f"col{number}" for number in range(1, len(lines[0]) + 1)]
     rows = [row for line in lines if (row := _row(line, names, options))]
-    return Rows(rows, join_names(names), to_buffer=rows)
+    return Rows(rows, join_names(names))
 
 
 def _row(line: list[Cell], names: list[Cell], options: CsvOptions) -> dict[str, Any]:

@@ -5,6 +5,7 @@ from collections.abc import Callable
 from typing import Any
 
 from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.nodes.parser._csv_reader import JAVASCRIPT_SPACE
 
 _POSITION = re.compile(
     r"(.*):(first|last|even|odd|(?:eq|lt|gt)\(\s*(-?[0-9]+)\s*\))\s*\Z", re.DOTALL
@@ -17,8 +18,9 @@ _NAMED_SETS = (
     (re.compile(r":input\b"), ":is(input, select, textarea, button)"),
     (re.compile(r":parent\b"), ":not(:empty)"),
 )
-_SPECIAL = re.compile("[&<>\"'\u0080-\U0010ffff]")
+_SPECIAL = re.compile("[&<>\"']")
 _NAMED = {"&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;", "'": "&apos;"}
+_TRIMMED = JAVASCRIPT_SPACE.replace("\xa0", "")  # it is &nbsp; when Node-RED trims
 _SILENT = frozenset({"script", "style"})
 
 
@@ -116,7 +118,7 @@ def text(element: Any) -> str:
 
 
 def inner_xml(element: Any) -> str:
-    """Return an element's content as XML, with all tags closed and non-ASCII characters escaped.
+    """Return an element's content as XML, with all tags closed.
 
     As in Node-RED's html node, the content is reparsed as an HTML fragment: script content becomes
     elements, and a document's outer elements are dropped.
@@ -143,7 +145,7 @@ def inner_xml(element: Any) -> str:
             pieces.append(f"</{node.tag}>")
 
     _walk(element, begin, end)
-    return "".join(pieces).strip()
+    return "".join(pieces).strip(_TRIMMED)
 
 
 def _walk(
@@ -168,4 +170,4 @@ def _walk(
 
 
 def _escaped(value: str) -> str:
-    return _SPECIAL.sub(lambda match: _NAMED.get(match[0]) or f"&#x{ord(match[0]):X};", value)
+    return _SPECIAL.sub(lambda match: _NAMED[match[0]], value)

@@ -2,8 +2,8 @@
 
 DTDs are ignored: entities declared there are unknown, and nothing is fetched.
 
-expat parses most documents. Those that it rejects or would read differently go to sax, Node-RED's
-parser, which knows HTML entities, preserves line breaks and has its own error messages.
+expat parses most documents. Those that it rejects go to sax, Node-RED's parser, which knows HTML
+entities and has its own error messages.
 """
 
 import datetime
@@ -18,9 +18,6 @@ from vgd_kernel.toolkit.js.values import in_order, to_text, truthy
 
 _NAME = "#name"
 _CDATA = "#cdata"
-_READ_OTHERWISE = re.compile(r"""\r|=\s*"[^"<]*[\n\t]|=\s*'[^'<]*[\n\t]""")
-"""Matches what expat would normalize: carriage returns, and whitespace in attributes."""
-
 _DECLARATION = re.compile(r"\A<\?xml.*?\?>", re.DOTALL)
 
 
@@ -36,10 +33,9 @@ def read_xml(text: str, options: Mapping[str, Any], sax: Callable[[str], Any]) -
     """
     if not text.strip():
         return None
-    if _READ_OTHERWISE.search(text) is None:
-        builder = _Builder(options)
-        if _read_quickly(text, builder):
-            return builder.result
+    builder = _Builder(options)
+    if _read_quickly(text, builder):
+        return builder.result
     builder = _Builder(options)
     for event, *details in sax(text):
         getattr(builder, event)(*details)

@@ -29,16 +29,16 @@ class Csv(Node):
 
     **Parsing**: one message per row (with `parts`) or one message with an array of all rows. Column
     names come from the node or from the first line; without names, columns are called `col1`,
-    `col2`, … Lines may arrive one by one as a sequence. `msg.columns` contains the names.
-    A byte order mark is ignored, except in Node-RED's runtime.
+    `col2`, … Lines may arrive one by one as a sequence, but for an array of all rows, each
+    item of a split array or object is a text of its own. `msg.columns` contains the names.
+    A byte order mark is ignored, except by the legacy parser in Node-RED's runtime.
 
     **Writing**: the input is an object, or an array of objects, arrays or values. Column names come
     from the node, from `msg.columns` or from the first object. The header row is written never,
     always, or once until `msg.reset` is received.
 
     The *RFC 4180* parser handles quotes strictly according to the standard. *Legacy* matches
-    Node-RED's older parser, except that the text can start with a separator and no lines of a
-    sequence are lost.
+    Node-RED's older parser.
     """
 
     spec = NodeSpec(

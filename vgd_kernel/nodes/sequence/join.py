@@ -285,9 +285,7 @@ class Joiner:
             return
         if self._auto and not (isinstance(msg.get("parts"), Mapping) and "id" in msg["parts"]):
             if "parts" in msg and msg["parts"] is None:
-                raise ThrownError(
-                    "Cannot read properties of null (reading 'hasOwnProperty')", kind="TypeError"
-                )
+                raise ThrownError("Cannot convert undefined or null to object", kind="TypeError")
             if "reset" in msg:
                 self._groups.clear()  # Node-RED does not complete what it drops here
             else:
@@ -407,6 +405,7 @@ class Joiner:
         else:
             group.msg.pop("parts", None)
         group.msg.pop("complete", None)
+        group.msg = {}  # an accumulating group keeps its values, but no other property
         self._has_sent = True
         self._ctx.send(clone(result))
         self._ctx.done_all(waiting)

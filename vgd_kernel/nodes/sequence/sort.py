@@ -1,5 +1,6 @@
 """The sort node: sorts a list or a sequence of messages."""
 
+from bisect import insort
 from collections.abc import Callable, Iterator, Mapping
 from functools import cmp_to_key
 from typing import Any, ClassVar, Literal
@@ -27,6 +28,9 @@ from vgd_kernel.toolkit.values.typed_inputs import compile_input, compile_target
 
 INVALID = "Invalid JSONata expression in sort node"
 """The prefix of errors in the sort key."""
+
+_SHORT = 8
+"""V8 sorts fewer items by binary insertion, which shows where values have no consistent order."""
 
 
 class Sort(Node):
@@ -242,7 +246,12 @@ def ordered[ItemT](
         order = sorted(range(len(items)), key=values.__getitem__, reverse=descending)
         return [items[index] for index in order]
     keyed = list(zip(values, items, strict=True))
-    return [item for _, item in sorted(keyed, key=cmp_to_key(compare))]
+    if len(keyed) >= _SHORT:
+        return [item for _, item in sorted(keyed, key=cmp_to_key(compare))]
+    inserted: list[tuple[Any, ItemT]] = []
+    for pair in keyed:
+        insort(inserted, pair, key=cmp_to_key(compare))
+    return [item for _, item in inserted]
 
 
 def named(evaluate: Callable[[Any], Any]) -> Callable[[Any], Any]:

@@ -23,7 +23,7 @@ from vgd_kernel.model import (
     text_field,
     typed_field,
 )
-from vgd_kernel.model.errors import ExpressionError, ThrownError
+from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.nodes.storage._files import (
@@ -243,7 +243,7 @@ class FileQueue:
                 self._at_work = loop.run_in_executor(None, task)
                 await asyncio.shield(self._at_work)
                 ctx.send(msg)
-        except (ThrownError, SandboxError) as error:
+        except SandboxError as error:
             ctx.error(error, msg)
             return
         except (ExpressionError, FileError) as error:
@@ -256,12 +256,14 @@ class FileQueue:
     def _send_failed(self, error: Exception, msg: Message) -> None:
         """Pass a message on although its file could not be opened for appending.
 
-        Node-RED does so, and completes the message twice. For a fixed file, the error comes last.
+        Node-RED does so, and completes the message after the first step. For a fixed file, the
+        error comes last.
         """
         steps: list[Send] = [partial(self._ctx.error, error), self._ctx.send]
-        for step in reversed(steps) if self._stays_open else steps:
-            step(msg)
-            self._ctx.done(msg)
+        first, second = reversed(steps) if self._stays_open else steps
+        first(msg)
+        self._ctx.done(msg)
+        second(msg)
 
     async def _finish(self) -> None:
         if self._at_work is not None:

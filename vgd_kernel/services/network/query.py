@@ -40,17 +40,18 @@ def parse_query(text: str, *, form: bool = False) -> dict[str, Any]:
         _nested(_segments(key, depth), _limited(values, limit) if values[1:] else values[0], limit)
         for key, values in _values(text).items()
     )
-    merged: dict[str, Any] = reduce(lambda one, other: _merge(one, other, form, limit), nested, {})
+    merged: dict[str, Any] = reduce(lambda one, other: _merge(one, other, limit), nested, {})
     return {key: _compact(value) for key, value in merged.items()}
 
 
 def _values(text: str) -> dict[str, list[Any]]:
     """Return the values of each key as it is written, brackets included."""
     values: dict[str, list[Any]] = {}
-    text = _ESCAPED_BRACKET.sub(lambda match: _BRACKETS[match[0]], text)
-    for pair in text.split("&", _PARAMETERS)[:_PARAMETERS]:
-        bracket = pair.find("]=")
-        at = pair.find("=") if bracket < 0 else bracket + 1
+    for raw in text.split("&", _PARAMETERS)[:_PARAMETERS]:
+        pair = _ESCAPED_BRACKET.sub(lambda match: _BRACKETS[match[0]], raw)
+        at = pair.find("=")
+        if "]=" in pair and ("[" in pair[:at] or "]=" in raw):  # a key such as a[>=]
+            at = pair.find("]=") + 1
         key = _decoded(pair if at < 0 else pair[:at])
         if key:
             values.setdefault(key, []).append("" if at < 0 else _decoded(pair[at + 1 :]))
@@ -101,10 +102,8 @@ def _by_index(values: list[Any]) -> dict[str, Any]:
     return {str(index): item for index, item in enumerate(values) if item is not UNDEFINED}
 
 
-def _merge(target: Any, source: Any, form: bool, limit: int) -> Any:
+def _merge(target: Any, source: Any, limit: int) -> Any:
     """Merge two values of the same key."""
-    if source == "" and not form:
-        return target
     if not isinstance(source, (dict, list)):
         return _limited([*target, source], limit) if isinstance(target, list) else [target, source]
     if not isinstance(target, (dict, list)):
@@ -119,13 +118,13 @@ def _merge(target: Any, source: Any, form: bool, limit: int) -> Any:
             if known is UNDEFINED:
                 target[index] = item
             elif isinstance(known, (dict, list)) and isinstance(item, (dict, list)):
-                target[index] = _merge(known, item, form, limit)
+                target[index] = _merge(known, item, limit)
             else:
                 target.append(item)
         return _limited(target, limit)
     merged = _by_index(target) if isinstance(target, list) else target
     for key, item in (_by_index(source) if isinstance(source, list) else source).items():
-        merged[key] = _merge(merged[key], item, form, limit) if key in merged else item
+        merged[key] = _merge(merged[key], item, limit) if key in merged else item
     return merged
 
 

@@ -275,19 +275,39 @@ def compile_target(value: str, type: Target, ctx: Context) -> Put:
 
 def _compile_target(value: str, type: Target, ctx: Context) -> Put:
     if type == "msg":
-        return paths.setter(paths.parse_message_path(value))
+        keys = paths.parse_message_path(value)
+        assign = paths.setter(keys)
+        if not any(isinstance(key, paths.Reference) or key in _UNSAFE_KEYS for key in keys):
+            return assign
+        return lambda msg, item: _is_safe(keys, msg) and assign(msg, item)
     store, key = split_store(value)
     if not key:
         raise ThrownError("Invalid context key")
     path = paths.parse(key)
     context = ctx.context(type)
     nested = any(isinstance(part, paths.Reference) for part in path)
+    is_safe = _UNSAFE_KEYS.isdisjoint(path)
 
     def put(msg: Message, item: Any) -> bool:
-        context.set(path_text(path, msg) if nested else key, item, store)
+        text = path_text(path, msg) if nested else key
+        if _is_safe(path, msg) if nested else is_safe:
+            context.set(text, item, store)
         return True
 
     return put
+
+
+_UNSAFE_KEYS = frozenset({"__proto__", "constructor", "prototype"})
+"""Node-RED's nodes set nothing through these keys, which lead to a prototype in JavaScript."""
+
+
+def is_plain_property(path: str) -> bool:
+    """Return whether a path is a name that a node may set in the message without a setter."""
+    return path.isidentifier() and path != "msg" and path not in _UNSAFE_KEYS
+
+
+def _is_safe(path: paths.Path, msg: Message) -> bool:
+    return _UNSAFE_KEYS.isdisjoint([paths.resolve(msg, key) for key in path])
 
 
 def config_error(ctx: Context, field: str, error: Exception) -> NodeConfigError:

@@ -118,13 +118,23 @@ function keysOf(path, msg) {
   if (start < text.length) keys.push(text.slice(start));
   return keys;
 }
+// Node-RED sets nothing through the keys that lead to a prototype, and reads only own ones.
+const isUnsafeKey = key => key === '__proto__' || key === 'constructor' || key === 'prototype';
+const propertyOf = (value, key) =>
+  isUnsafeKey(key) && value !== null && value !== undefined && !Object.hasOwn(value, key)
+    ? undefined
+    : value[key];
 function get(root, path) {
   let value = root;
-  for (const key of keysOf(path, root)) value = value[key];
+  for (const key of keysOf(path, root)) value = propertyOf(value, key);
   return value;
 }
-const set = (root, path, value, make) => setAt(root, keysOf(path, root), value, make);
+function set(root, path, value, make) {
+  const keys = keysOf(path, root);
+  return !keys.some(isUnsafeKey) && setAt(root, keys, value, make);
+}
 function setAt(root, keys, value, make = value !== undefined) {
+  if (root === null || (typeof root !== 'object' && typeof root !== 'function')) return false;
   const last = keys.pop();
   for (let i = 0; i < keys.length; i++) {
     const key = keys[i];
@@ -148,13 +158,14 @@ function setAt(root, keys, value, make = value !== undefined) {
   root[last] = value;
   return true;
 }
-// As Node-RED compares: two dates are always equal, NaN never is.
+// As Node-RED compares: NaN and an invalid date equal nothing.
 function equal(a, b) {
   if (a === b) return true;
   if (!a || !b || typeof a !== 'object' || typeof b !== 'object') return false;
   if (Array.isArray(a) !== Array.isArray(b)) return false;
   if (a instanceof Buffer || b instanceof Buffer)
     return a instanceof Buffer && b instanceof Buffer && a.equals(b);
+  if (isDate(a) || isDate(b)) return isDate(a) && isDate(b) && a.getTime() === b.getTime();
   const keys = Object.keys(a);
   return keys.length === Object.keys(b).length && keys.every(key => equal(a[key], b[key]));
 }

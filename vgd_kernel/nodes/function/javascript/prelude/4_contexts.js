@@ -7,7 +7,7 @@ function storeChangedSeeds() {
   if (usedSeeds.size) usedSeeds.clear();
 }
 const isPlainKey = key =>
-  typeof key === 'string' && SIMPLE_PATH.test(key) && key[0] !== '$' && key !== '__proto__';
+  typeof key === 'string' && SIMPLE_PATH.test(key) && key[0] !== '$' && !isUnsafeKey(key);
 
 // One scope as the code sees it.
 function store(self, scope) {
@@ -48,7 +48,7 @@ function store(self, scope) {
   const reach = (values, keys) => {
     for (const key of keys) {
       if (values === undefined || values === null) return undefined;
-      values = values[key];
+      values = propertyOf(values, key);
     }
     return values;
   };
@@ -82,7 +82,7 @@ function store(self, scope) {
   const write = ({ place }, path, value) => {
     const keys = keysOf(path, place.values),
       key = String(keys[0]);
-    if (key === '__proto__') return;
+    if (keys.some(isUnsafeKey)) return;
     if (keys.length === 1) return assign(self, place, key, value);
     const holder = Object.hasOwn(place.values, key) ? { [key]: top(place, key) } : {};
     if (setAt(holder, [key, ...keys.slice(1)], value)) assign(self, place, key, holder[key]);
