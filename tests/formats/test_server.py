@@ -336,6 +336,7 @@ def assert_has_its_evidence(deployments, name, stored):
         query = "SELECT body FROM outcome WHERE deployment = ? AND number = 2"
         ((body,),) = database.execute(query, (name,))
     course, written = deployments.rollouts.outcome(name).course, json.loads(body)["course"]
+    written.get("behavior", {}).pop("has_older_worker", None)  # a cluster runs one release
     for part in {"trial", "behavior", "before", "after"} & written.keys():
         assert stored_part(course.model_dump(mode="json")[part], written[part]) == written[part]
     assert course.trial.new_messages >= 5

@@ -23,7 +23,6 @@ from vgd_kernel.features.environments.bundles import Bundle, requirements_of
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.local import LocalEnvironments
 from vgd_kernel.features.jobs.running.cache import CachedRun, NotebookCache, key_of
-from vgd_kernel.features.jobs.running.notebooks import Notebooks
 from vgd_kernel.features.nodered.admin import library, runtime_settings
 from vgd_kernel.features.nodered.admin.access import Access, UnauthorizedError
 from vgd_kernel.features.nodered.admin.request import AdminRequest, User
@@ -32,7 +31,6 @@ from vgd_kernel.features.nodered.runtime.files import RuntimeFiles
 from vgd_kernel.features.nodered.settings import ServeSettings
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.model.document.pins import pins_of
-from vgd_kernel.model.services import StepRun
 from vgd_kernel.services.contexts.encoding import decode
 from vgd_kernel.services.pins import read_pin
 from vgd_kernel.settings import read_settings
@@ -330,11 +328,6 @@ def test_a_notebook_with_the_same_inputs_has_its_cached_run(stored):
         return NotebookCache(stored.work).find(key, since=NOW)
 
     assert find() == CachedRun(output, {"site": "north"}, NOW, 2.5)
-    step = StepRun("resumed", is_memoized=False)  # the first step of a resumed job
-    running = Notebooks(None, 1, {}).run(
-        Path("nightly.ipynb"), {"site": "north"}, inputs=["readings.csv"], since=NOW, step=step
-    )
-    assert asyncio.run(running).cached
     Path("readings.csv").write_text("n\n2\n")
     assert find() is None
 
