@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field
 from typing import Any, Self
 
+from vgd_kernel.services.cluster.handshake import PROTOCOL as PROTOCOL  # the guide shows this path
 from vgd_kernel.services.cluster.handshake import is_outdated
 
 logger = logging.getLogger(__name__)
