@@ -126,7 +126,7 @@ class Sockets:
         self._start = connect
 
     def _received(self, id: str, data: str | bytes) -> None:
-        msg = self._message(data) if self.whole else {"payload": data}
+        msg: Message = self._message(data) if self.whole else {"payload": data}
         msg["_session"] = {"type": "websocket", "id": id}
         for number, ctx in enumerate(self._senders):
             own = clone(msg) if number else msg
