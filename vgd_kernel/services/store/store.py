@@ -73,9 +73,11 @@ class Store:
         return self.database.written
 
     def is_empty(self) -> bool:
-        """Return whether no table has a row."""
+        """Return whether no table has a row, apart from the record of migrations."""
         read = self.database.read
-        tables = read("SELECT name FROM sqlite_master WHERE type = 'table'")
+        tables = read(
+            "SELECT name FROM sqlite_master WHERE type = 'table' AND name != 'data_version'"
+        )
         return not any(read(f'SELECT 1 FROM "{name}" LIMIT 1') for (name,) in tables)  # noqa: S608 - the names are our own
 
     def cluster_id(self) -> str:
