@@ -70,13 +70,14 @@ finally:
     write_notebook(tmp_path / "a.ipynb", declares, endless, "open('later', 'w')")
     running = start(tmp_path / "a.ipynb", {"day": "2026-03-29"})
     await asyncio.to_thread(wait_until, lambda: running.done() or (tmp_path / "began").exists())
+    log = tmp_path / "r1" / LOG  # the kernel can be far ahead of the client that reads its output
+    await asyncio.to_thread(wait_until, lambda: "output truncated" in log.read_text())
     await stop(running)
     assert (tmp_path / "cleaned").read_text() == f"datetime.date(2026, 3, 29){DUE}"
     assert not (tmp_path / "later").exists()
     copy = (tmp_path / "r1" / "a.ipynb").read_text()
     assert copy.count("output truncated: a cell may print 5 MB") == 1
     assert MAX_PRINTED < len(copy) < MAX_PRINTED + 100_000
-    assert "output truncated" in (tmp_path / "r1" / LOG).read_text()
 
 
 @pytest.mark.long
