@@ -11,7 +11,7 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-from vgd_kernel.model.migrations import VERSION
+from vgd_kernel.model.migrations import VERSION, for_digest
 from vgd_kernel.notebook.cells import variables
 from vgd_kernel.notebook.cells.argument_values import EVALUATION_ERRORS, Values, is_builder_name
 from vgd_kernel.notebook.cells.arguments import Argument, value_of
@@ -60,7 +60,7 @@ def bound_fields(
 def _value_keys(replay: Replay, step: Step, name: str) -> set[str]:
     """Return the fields that a parameter's value sets, not one set by a keyword like ``gross=``."""
     keys, entry = keys_of(replay, step, name), step.after or {}
-    keys = (keys & entry.keys()) or keys  # a field such as `more` is stored only if it is used
+    keys = (keys & for_digest(entry).keys()) or keys  # without an unused field such as `more`
     keywords = [each.arg for each in getattr(step.code, "keywords", ()) if each.arg]
     return {key for key in keys if entry.get(key) not in keywords} or keys
 
