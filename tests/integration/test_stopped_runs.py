@@ -63,14 +63,15 @@ async def test_a_cell_that_prints_without_end_is_truncated_and_cleans_up(tmp_pat
         print("x" * 1_000_000, flush=True)
     open("began", "w").close()
     while True:
-        print("x" * 1_000_000)
+        print("x" * 1_000_000, flush=True)
+        time.sleep(0.2)  # or a busy machine cannot read the backlog within the grace period
 finally:
     open("cleaned", "w").write(repr(day) + os.environ["VGD_DUE_TIME"])"""
-    declares = "import os, datetime\nday = datetime.date.today()"
+    declares = "import os, datetime, time\nday = datetime.date.today()"
     write_notebook(tmp_path / "a.ipynb", declares, endless, "open('later', 'w')")
     running = start(tmp_path / "a.ipynb", {"day": "2026-03-29"})
     await asyncio.to_thread(wait_until, lambda: running.done() or (tmp_path / "began").exists())
-    log = tmp_path / "r1" / LOG  # the kernel can be far ahead of the client that reads its output
+    log = tmp_path / "r1" / LOG
     await asyncio.to_thread(wait_until, lambda: "output truncated" in log.read_text())
     await stop(running)
     assert (tmp_path / "cleaned").read_text() == f"datetime.date(2026, 3, 29){DUE}"

@@ -19,7 +19,6 @@ from pyarrow import parquet
 from waiting import wait_until
 
 from vgd_kernel import Flow, col
-from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.tables.plan import planner, process, query_resources, sinks, sources, table
 from vgd_kernel.features.tables.plan.query_resources import cgroup_limit_bytes
@@ -500,7 +499,7 @@ def test_a_pin_and_a_call_get_a_dataframe():
     with flow.run() as run:
         run.send("read", 1)
         assert run.wait(120)
-        ask = peek_questions(run.inspection.retention, ValueCache(), {})["peek.pin"]
+        ask = peek_questions(run.inspection.retention, {})["peek.pin"]
         pin = engine_loop().watch(ask("keep"), lambda: None)
         assert_frame_equal(read_pin(pin)[0][0]["payload"], KEPT)
         assert_frame_equal(
