@@ -11,7 +11,9 @@ from IPython.core.interactiveshell import InteractiveShell
 from traitlets.config import Config
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.notebook.cells import rerun
+
+# Imported lazily, `session` would keep the `running_cell` that an earlier test has patched in.
+from vgd_kernel.notebook.cells import rerun, session  # noqa: F401
 from vgd_kernel.notebook.change_detection import Copies, Copy
 
 pytestmark = pytest.mark.exhaustive
