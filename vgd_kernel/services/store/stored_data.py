@@ -1,4 +1,4 @@
-"""What a migration of a feature's data gets from the server."""
+"""The parts of the server that a migration of a feature's data can use."""
 
 from pathlib import Path
 from typing import Protocol

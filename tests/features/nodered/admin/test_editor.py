@@ -8,6 +8,7 @@ import aiohttp
 import bcrypt
 import pytest
 
+from vgd_kernel.model.migrations import version_of
 from vgd_kernel.services.inspection import read_only_questions
 
 pytestmark = pytest.mark.asyncio
@@ -179,6 +180,16 @@ async def test_a_deployment_preserves_what_the_editor_does_not_know(serve):
         assert (await deploy(server, ["x", {**shown, "name": name}]))[0] == 200
         assert on_disk(server) == [foreign, {**request, "name": name}]
     assert server.runtime.vault.load()[0]["x"] == {"token": {"a": 1}}
+
+
+async def test_an_older_node_is_shown_migrated_and_changes_on_disk_when_deployed(serve):
+    old = {"id": "model", "type": "chat model", "d": True}
+    server = await serve([old])
+    (shown,) = (await ask(server, "flows.get"))["flows"]
+    assert shown.items() >= {"api": "", "vgdVersion": version_of("chat model")}.items()
+    assert on_disk(server) == [old]
+    assert (await deploy(server, ["model"]))[0] == 200
+    assert on_disk(server) == [shown]
 
 
 async def test_changes_by_others_are_never_overwritten(server):

@@ -12,6 +12,7 @@ from pydantic import BaseModel, ConfigDict
 from vgd_kernel.features.nodered.runtime import Runtime
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.migrations import migrated
 from vgd_kernel.model.registry import entry_name
 from vgd_kernel.services.editor_actions import accepted
 from vgd_kernel.services.secrets.intake import marked
@@ -30,13 +31,13 @@ class DraftSecrets(BaseModel):
 
 
 def for_canvas(runtime: Runtime) -> list[Entry]:
-    """Return the flows with marks of their credentials."""
+    """Return the flows as they run, with marks of their credentials."""
     stored = runtime.credentials.values
     return [
         _with_marks(entry, [*marked(entry), *_names(entry, stored[entry["id"]])])
         if entry["id"] in stored
         else entry
-        for entry in runtime.entries
+        for entry in migrated(runtime.entries)
     ]
 
 
@@ -54,9 +55,10 @@ def from_canvas(
         FlowError: An entry is invalid, or is marked with a credential that no longer exists.
     """
     entries, credentials = [], {}
-    for entry in accepted([runtime.entry(e) if isinstance(e, str) else e for e in draft]):
+    shown = {entry["id"]: entry for entry in migrated(runtime.entries)}
+    for entry in accepted([shown.get(e) if isinstance(e, str) else e for e in draft]):
         id = entry["id"]
-        if entry is runtime.entry(id):
+        if entry is shown.get(id):
             entries.append(entry)
             continue
         typed = DraftSecrets.model_validate(secrets.get(id, {}))
