@@ -1,6 +1,7 @@
 """Records a run's file appends and other side effects, so that a retry skips or reports them.
 
-It also stores the warnings of a job's run, such as that an effect was repeated.
+`run_appends` tells the scheduler what a run has appended to, and whether it is safe to repeat. The
+module also stores the warnings of a job's run, such as that an effect was repeated.
 """
 
 from __future__ import annotations
@@ -9,8 +10,8 @@ import contextlib
 import json
 import time
 from collections import Counter
-from collections.abc import Iterable
-from dataclasses import asdict, field
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import asdict, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
@@ -57,6 +58,28 @@ class Write:
 UNKNOWN = Write("", "", "", "", "", "", 0.0)
 """Stands for the writes of an attempt whose record is lost."""
 
+_WITHDRAWN = "withdrawn"
+"""In place of the hash of an entry that was made before a write, which then changed nothing."""
+
+_APPEND = "append:"
+"""Followed by a step's name, it is the ``file`` of the entries that `run_appends` returns."""
+
+
+@dataclass(frozen=True, slots=True)
+class Append:
+    """A table or file to which a step has added rows, or was adding them when it was killed.
+
+    Attributes:
+        step: The name of the node or notebook, as in the run's datasets.
+        is_guarded: A later attempt of the run does not add these rows again.
+        is_doubled: The step has added rows that an earlier attempt may have added too.
+    """
+
+    step: str
+    target: str
+    is_guarded: bool
+    is_doubled: bool
+
 
 class AppendLog:
     """The service that holds the writes of all attempts of one run.
@@ -82,6 +105,8 @@ class AppendLog:
         self.unmatched: list[Write] = []
         self.noted: set[str] = set()  # the nodes that have called `warn_of_repeat`
         self.row_warnings: Counter[str] = Counter()  # the calls of `warn_of_failed_rows` by node
+        self._notes: dict[tuple[str, str, str], Write] = {}
+        self._note_users: Counter[tuple[str, str, str]] = Counter()
         if is_repeat:
             for write in writes:
                 if write.rows:
@@ -114,6 +139,44 @@ class AppendLog:
             if self._file is not None:
                 store(self._file, [write])
 
+    def withdraw(self, write: Write) -> None:
+        """Record for later attempts that a write which was added in advance has not happened."""
+        if self._file is not None:
+            store(self._file, [replace(write, rows=_WITHDRAWN)])
+
+    def begin_append(
+        self, step: str, target: str, *, is_guarded: bool, is_doubled: bool = False
+    ) -> Callable[[], None]:
+        """Record an `Append` before it begins; return what to call if it adds no rows."""
+        guard, doubt = "guarded" if is_guarded else "unguarded", "doubled" if is_doubled else ""
+        key = step, target, guard + doubt
+        if key not in self._notes and self._file is not None:  # a stream needs only one entry
+            note = Write("", _APPEND + step, target, guard, guard, doubt, is_nested=self.is_nested)
+            store(self._file, [self._notes.setdefault(key, note)])
+        self._note_users[key] += 1
+
+        def withdraw() -> None:
+            self._note_users[key] -= 1
+            if not self._note_users[key] and key in self._notes:
+                self.withdraw(self._notes.pop(key))
+
+        return withdraw
+
+    @contextlib.contextmanager
+    def appending(self, step: str, target: str) -> Iterator[None]:
+        """Record an append that no later attempt can skip, and that an exception rolls back."""
+        is_doubled = self.is_incomplete or self.has_appended(step, target)
+        withdraw = self.begin_append(step, target, is_guarded=False, is_doubled=is_doubled)
+        try:
+            yield
+        except Exception:
+            withdraw()
+            raise
+
+    def has_appended(self, step: str, target: str) -> bool:
+        """Return whether an earlier attempt has made an append that this one repeats."""
+        return any((each.file, each.part) == (_APPEND + step, target) for each in self.unmatched)
+
     def add_warning(self, text: str) -> None:
         """Add a warning to the record of a job's run."""
         if self._file is not None:
@@ -125,6 +188,18 @@ class AppendLog:
             for each in self.unmatched
             if each.file != write.file or write.part not in ("", each.part)
         ]
+
+
+def run_appends(file: Path) -> list[Append]:
+    """Return the appends in a run's log, with those of the runs that it continues. It blocks."""
+    notes: dict[tuple[str, str], list[Write]] = {}
+    for write in read_writes([file]):
+        if write.file.startswith(_APPEND):
+            notes.setdefault((write.file.removeprefix(_APPEND), write.part), []).append(write)
+    return [
+        Append(*key, all(x.rows == "guarded" for x in each), any(x.after for x in each))
+        for key, each in notes.items()
+    ]
 
 
 def add_warning(folder: Path, text: str) -> None:
@@ -196,4 +271,6 @@ def _parse(lines: bytes) -> list[Write]:
     for line in dict.fromkeys(lines.splitlines()):  # each attempt lists those that it has reached
         with contextlib.suppress(ValueError):  # it is blank, or a killed process has cut it off
             writes.append(Write(**json.loads(line)))
+    if withdrawn := {write for write in writes if write.rows == _WITHDRAWN}:
+        writes = [write for write in writes if replace(write, rows=_WITHDRAWN) not in withdrawn]
     return sorted(writes, key=lambda write: write.time_s)
