@@ -62,6 +62,14 @@ export interface ValueActionProps extends GridColumn {
   readonly value: GridValue;
 }
 
+export interface FailureProps {
+  /** The ID in the run. */
+  readonly node: string;
+  readonly entry: Entry;
+  /** The node or one before it was edited after the error. */
+  readonly isStale: boolean;
+}
+
 export type SaveScope = Pick<EditorState, 'host' | 'live' | 'palette' | 'store'>;
 
 export interface Slots {
@@ -69,6 +77,8 @@ export interface Slots {
   readonly columnTools: ComponentType<ColumnToolProps>[];
   /** Return the commands for the value of a grid's cell or bar. A redacted value has none. */
   readonly valueActions: ((props: ValueActionProps, scope: Scope) => readonly MenuSection[])[];
+  /** Below the error of a failed node in the data panel. */
+  readonly failureTools: ComponentType<FailureProps>[];
   /** Return values in place of the defaults of a new node, which may be wired to a `source`. */
   readonly initialFields: typeof INITIAL_FIELDS;
   /** Return a change in the form of a type, with the changes of other fields that it implies. */
@@ -115,6 +125,7 @@ export interface Slots {
 export const SLOTS: Slots = {
   columnTools: [],
   valueActions: [],
+  failureTools: [],
   initialFields: INITIAL_FIELDS,
   formRules: [],
   afterSave: [],

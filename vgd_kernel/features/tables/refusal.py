@@ -73,7 +73,7 @@ class RefusalError(TableError):
             is_second: The rows are from the second table of a join.
         """
         super().__init__(" ".join([text, *map(str, remedies)]), field=field)
-        self.remedies, self.rows = remedies, rows
+        self.remedies, self.rows, self.is_second = remedies, rows, is_second
         self.jumps: Jumps = (*current_jumps(), (), ())[is_second]
         self.bad_rows = rows and replace(rows, table=rows.table.head(_RECORDED_ROWS))
 

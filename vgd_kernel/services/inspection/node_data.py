@@ -28,7 +28,7 @@ from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.engine.debugging.buffers import Path, part_at
 from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.model.document.expand import Container
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.message import READ_FROM, Message
 from vgd_kernel.services.inspection import value_requests
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
@@ -93,11 +93,16 @@ class PortData:
 
 @dataclass(frozen=True, slots=True)
 class NodeError:
-    """An error of a node, with the message that it failed on if there was one."""
+    """An error of a node, with the message that it failed on if there was one.
+
+    Attributes:
+        exception: A copy without the traceback. Only a live node's last error has one.
+    """
 
     text: str
     time_s: float = 0.0
     message: RetainedMessage | None = None
+    exception: VgdError | None = None
 
 
 @dataclass(frozen=True, slots=True)

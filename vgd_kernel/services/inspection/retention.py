@@ -18,6 +18,7 @@ from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.model.document.expand import Container, Expanded
 from vgd_kernel.model.document.wiring import in_input_order
+from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.message import Message, as_given, copy_table
 from vgd_kernel.services.inspection import MAX_BYTES
 from vgd_kernel.services.inspection.node_data import (
@@ -110,7 +111,16 @@ class _Memory:
 class _NodeLog:
     """The retained data of one node."""
 
-    __slots__ = ("display", "error_count", "errors", "failed", "is_earlier", "plan", "ports")
+    __slots__ = (
+        "display",
+        "error_count",
+        "errors",
+        "exception",
+        "failed",
+        "is_earlier",
+        "plan",
+        "ports",
+    )
 
     def __init__(self, plan: NodePlan, error_count: int) -> None:
         self.plan = plan
@@ -118,6 +128,7 @@ class _NodeLog:
         self.errors: deque[tuple[str, float, int]] = deque(maxlen=MAX_ERRORS)
         self.failed: deque[_Record] = deque()
         self.error_count = error_count
+        self.exception: VgdError | None = None
         self.display: Displayed | None = None
         self.is_earlier = False
 
@@ -159,7 +170,10 @@ class _Nodes(dict[str, _NodeLog]):
                 count = tap.state()[0] or (records[-1].number if records else 0)  # a removed port
                 outputs.append(PortData(count, [each.message for each in records], tap.port))
         failed = {record.number: record.message for record in log.failed}
-        errors = [NodeError(text, time_s, failed.get(n)) for text, time_s, n in log.errors]
+        errors = [
+            NodeError(text, time_s, failed.get(n), log.exception if n == log.error_count else None)
+            for text, time_s, n in log.errors
+        ]
         note = "This node was not part of the last run. Its data is from an earlier one."
         display = log.display.bundle if log.display else None
         return NodeData(
@@ -366,8 +380,18 @@ class Retention:
         for log in filter(None, map(self._nodes.get, {id, author})):
             log.error_count += 1
             log.errors.append((text, time.time(), log.error_count))
+            log.exception = _without_traceback(error) if log.plan.id == author else None
             if msg is not None and (not log.failed or self._recorder.budget_s > 0):
                 record = _Record(Snapshot(msg, self._max_bytes(msg)), log.error_count)
                 self._memory.add(log.failed, record, MAX_ERRORS)
         if self._recorder.budget_s > 0:
             self._recorder.budget_s -= time.thread_time() - began_s
+
+
+def _without_traceback(error: object) -> VgdError | None:
+    """Copy an error, because its traceback would keep the tables of all its frames alive."""
+    if not isinstance(error, VgdError):
+        return None
+    copy = type(error).__new__(type(error), *error.args)
+    vars(copy).update(vars(error))
+    return copy

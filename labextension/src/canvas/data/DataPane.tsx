@@ -1,6 +1,6 @@
 /** A pane of the data panel: a port's messages as a table, image or list, or a node's errors. */
 
-import { memo, useMemo, useRef, useState, type JSX } from 'react';
+import { memo, useMemo, useRef, useState, type JSX, type PropsWithChildren } from 'react';
 import { isObject, textOf, type Entry, type JsonObject } from '../../model/entry.js';
 import { nodeLabel } from '../../model/labels.js';
 import {
@@ -187,7 +187,8 @@ const MessageList = memo(function MessageList(props: {
 });
 
 /** The last errors of a node, newest first, each with the message that it failed on. */
-export function Errors({ node, data }: Pick<PaneProps, 'node' | 'data'>): JSX.Element {
+export function Errors(props: PropsWithChildren<Pick<PaneProps, 'node' | 'data'>>): JSX.Element {
+  const { node, data, children } = props;
   const { errors, error_count: count } = data;
   return (
     <div className="vgd-data-pane">
@@ -203,6 +204,7 @@ export function Errors({ node, data }: Pick<PaneProps, 'node' | 'data'>): JSX.El
               <time>{clock(time)}</time>
             </header>
             <p className="vgd-data-failure">{text}</p>
+            {index === 0 ? children : null}
             {message ? <MessageTree node={node} message={message} isOpen={index === 0} /> : null}
           </div>
         ))}

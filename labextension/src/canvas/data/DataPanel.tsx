@@ -1,6 +1,6 @@
 /** The panel below the canvas, or in the host's table panel: the last inputs, outputs and errors of the selected node. */
 
-import { useEffect, useMemo, useRef, useState, type JSX, type PointerEvent } from 'react';
+import { Fragment, useEffect, useMemo, useRef, useState, type JSX, type PointerEvent } from 'react';
 import { flushSync } from 'react-dom';
 import type { Entry } from '../../model/entry.js';
 import { nodeLabel } from '../../model/labels.js';
@@ -10,6 +10,7 @@ import { useEditor, useSnapshot } from '../context.js';
 import type { Graph } from '../graph.js';
 import { Icon } from '../icons.js';
 import { StaleDataNote, useIsStale } from '../overlay/Freshness.js';
+import { renderSlot, SLOTS } from '../slots.js';
 import { DataPane, Errors } from './DataPane.js';
 import type { TraceRow } from './Grid.js';
 import { KEPT_EVENTS } from './keptEvents.js';
@@ -144,7 +145,7 @@ export function DataPanel({ graph }: { readonly graph: Graph }): JSX.Element | n
     reason || (entry ? <NoData node={drawn} table={table} /> : 'Select a node to see its data.');
   const requestedPane = requested && (
     <RowsPane
-      key={JSON.stringify([requested.view, time])}
+      key={JSON.stringify([requested.view, time, data?.errors.at(-1)?.time])}
       node={node}
       view={requested.view}
       onTrace={traceRow}
@@ -152,6 +153,9 @@ export function DataPanel({ graph }: { readonly graph: Graph }): JSX.Element | n
   );
   const error = data?.errors.at(-1);
   const hasFailed = data && error && error.time >= newestOf(data.outputs);
+  const failureTools = hasFailed && entry && (
+    <Fragment key={error.time}>{renderSlot(SLOTS.failureTools, { node, entry, isStale })}</Fragment>
+  );
   const showsOutput = view === 'out' || view === 'both';
   return (
     <section
@@ -268,9 +272,10 @@ export function DataPanel({ graph }: { readonly graph: Graph }): JSX.Element | n
               {error.text}
             </p>
           ) : null}
+          {view === 'errors' ? null : failureTools}
           {showsOutput || hasFailed ? null : warnings.list}
           <div className="vgd-data-panes" key={node} data-stale={isStale}>
-            {view === 'errors' ? <Errors node={node} data={data} /> : null}
+            {view === 'errors' ? <Errors {...{ node, data }}>{failureTools}</Errors> : null}
             {(['in', 'out'] as const).map(side =>
               view === side || view === 'both' ? (
                 <DataPane

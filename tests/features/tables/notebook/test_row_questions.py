@@ -27,7 +27,7 @@ class Panel:
         self.backend.command({"command": "run"})
         assert self.flow.live.wait(120)
 
-    def ask(self, question, **args):
+    def ask(self, question, /, **args):
         answer = self.backend.questions.answer(question, args)
         return asyncio.run_coroutine_threadsafe(answer, engine_loop().loop).result()
 
@@ -248,3 +248,40 @@ def test_another_warning_has_no_rows(messy):
 def test_a_readers_warning_has_no_rows_once_its_file_has_changed(messy):
     Path("messy.csv").write_text("id\n1\n")
     assert messy.ask("data.warned", node="read", warnings=[last_warning(messy, "read")]) == [0]
+
+
+@pytest.fixture
+def refused(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("prices.csv").write_text("item,price\ntea,3\n\nrum,ask\ngin,5\nale,open\n")
+    flow = Flow("prices")
+    flow.read_table("prices.csv", types={"price": "number"}, on_misfit="fail", id="read")
+    yield Panel(flow)
+    flow.stop()
+
+
+@pytest.mark.parametrize("has_run", [True, False])
+def test_a_refusal_has_its_remedies_and_its_rows(refused, has_run):
+    if has_run:
+        refused.run()
+    else:
+        refused.ask("data.compute", node="read")
+    refusal = refused.ask("data.refusal", node="read")
+    assert (refusal["rows"], refusal["column"]) == (2, "price")
+    assert refusal["remedies"][-1]["fields"] == {"onMisfit": "warn"}
+    view = refused.view("read", "refused")
+    assert (view["numbers"], view["cells"]) == ([4, 6], [["ask", "rum"], ["open", "ale"]])
+
+
+def test_a_preview_has_the_remedies_and_rows_too(refused):
+    entries = list(refused.flow.by_id().values())
+    entry = refused.flow.by_id()["read"]
+    problem = refused.ask("table.preview", flow=entries, entry=entry)["problem"]
+    assert problem["refusal"]["remedies"][-1]["code"] == 'on_misfit="warn"'
+    address = {"node": "read", "ref": problem["ref"]}
+    assert refused.ask("table.data", question="data.table", args=address)["rows"] == 2
+
+
+def test_a_node_without_an_error_has_no_remedies(refused):
+    assert refused.ask("data.refusal", node="read")["remedies"] == []
+    assert refused.view("read", "refused")["ref"] == ""

@@ -6,7 +6,7 @@ The form sends the grid's ``data.*`` requests as ``table.data``.
 from __future__ import annotations
 
 import threading
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from itertools import count
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -15,7 +15,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.inspection.node_data import ComputedTable, DataQuestions
 from vgd_kernel.services.inspection.questions import Questions
 from vgd_kernel.services.inspection.table_view import TableView
-from vgd_kernel.toolkit.values.row_numbers import jumps_in
+from vgd_kernel.toolkit.values.row_numbers import Jumps
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -37,20 +37,16 @@ class PreviewTables:
 
     def add(
         self,
-        role: Literal["input", "result"],
+        role: Literal["input", "result", "refused"],
         table: pd.DataFrame,
         *,
         is_cut: bool,
-        lines: Sequence[int] = (),
+        jumps: Jumps = (),
     ) -> str:
-        """Return the ``ref`` of a table, and forget the oldest one in its role.
-
-        Args:
-            lines: See `Preview.lines`.
-        """
+        """Return the ``ref`` of a table, and forget the oldest one in its role."""
         with self._lock:
             tables, ref = self._data.computed, f"{role}/{next(self._numbers)}"
-            tables[ref] = ComputedTable(TableView(table), jumps_in(lines), is_cut=is_cut)
+            tables[ref] = ComputedTable(TableView(table), jumps, is_cut=is_cut)
             for old in [each for each in tables if each.startswith(role)][:-MAX_TABLES]:
                 del tables[old]
             return ref

@@ -21,6 +21,7 @@ from vgd_kernel.features.tables.inspection.cleanups import CLEANING_TYPES, clean
 from vgd_kernel.features.tables.inspection.column_renames import plan_renames
 from vgd_kernel.features.tables.inspection.preview_requests import PreviewRequests
 from vgd_kernel.features.tables.inspection.preview_tables import PreviewTables, used_columns
+from vgd_kernel.features.tables.inspection.refusals import describe_refusal, rows_of_error
 from vgd_kernel.features.tables.inspection.submissions import with_last_submissions
 from vgd_kernel.features.tables.inspection.summary import frequent_values, summarize
 from vgd_kernel.features.tables.inspection.trials import try_steps, with_only
@@ -33,6 +34,7 @@ from vgd_kernel.features.tables.inspection.upstream import (
     senders_of,
 )
 from vgd_kernel.features.tables.preview import Arrival, FieldError, NeedsRunError, Preview, Previews
+from vgd_kernel.features.tables.refusal import RefusalError
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument, strings_in
 from vgd_kernel.model.node import FindService, Node
@@ -43,6 +45,7 @@ from vgd_kernel.toolkit.runtime.folders import absolute_file, file_locator, fold
 from vgd_kernel.toolkit.runtime.notebook_variables import Variables
 from vgd_kernel.toolkit.runtime.service_lookup import service_finder
 from vgd_kernel.toolkit.security.confinement import Sandboxes
+from vgd_kernel.toolkit.values.row_numbers import jumps_in
 from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 logger = logging.getLogger(__name__)
@@ -225,7 +228,7 @@ class TablePreviews:
             if first is not None:
                 # An invalid form that has had no result shows its input.
                 lines = inputs.lines_of(first)
-                ref = self._tables.add("input", first, is_cut=inputs.is_cut, lines=lines)
+                ref = self._tables.add("input", first, is_cut=inputs.is_cut, jumps=jumps_in(lines))
                 next(iter(summaries.values()))["ref"] = ref
             if unfinished:
                 return answer | {"problem": unfinished[0]}
@@ -241,6 +244,13 @@ class TablePreviews:
             problem: dict[str, Any] = {"text": str(error)}
             if isinstance(error, FieldError):
                 problem |= {"field": error.field, "span": error.span}
+            if isinstance(error, RefusalError):
+                problem["refusal"] = describe_refusal(error)
+                rows, jumps = rows_of_error(error)
+                if rows is not None:
+                    is_cut = upstream.is_cut or len(rows.table) < rows.count
+                    ref = self._tables.add("refused", rows.table, is_cut=is_cut, jumps=jumps)
+                    problem["ref"] = ref
             if upstream.needs_run:
                 return answer | {"needs": "run"}
             is_alone = next(senders_of(plan.nodes, node.id), None) is None
@@ -338,7 +348,8 @@ def _preview_response(
         suggestions = list(cleanups(preview.table, is_cut=is_cut))
     if result is not None and table is not None:
         lines = preview.lines if len(preview.lines) else inputs.lines_of(table)
-        result = {**result, "ref": tables.add("result", table, is_cut=is_cut, lines=lines)}
+        ref = tables.add("result", table, is_cut=is_cut, jumps=jumps_in(lines))
+        result = {**result, "ref": ref}
     return {
         "result": result,
         "sendsTable": preview.table is not None and bool(node.wires),

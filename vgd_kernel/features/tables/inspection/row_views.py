@@ -7,13 +7,14 @@ from typing import Any
 
 import pandas as pd
 
+from vgd_kernel.features.tables.inspection.refusals import rows_of_error
 from vgd_kernel.features.tables.inspection.warned_rows import warned_rows
 from vgd_kernel.features.tables.lineage.links import Positions
 from vgd_kernel.features.tables.lineage.run_lineage import RunLineage
 from vgd_kernel.features.tables.lineage.source_rows import SourceRows, Trace
 from vgd_kernel.features.tables.lineage.tracing import Lineage, Output, TracedTable, upstream_first
 from vgd_kernel.features.tables.steps.table import counted
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.services.inspection.table_view import TableView
 from vgd_kernel.toolkit.security.redaction import redact
 from vgd_kernel.toolkit.values.row_numbers import Jumps
@@ -60,6 +61,17 @@ def warned_view(lineage: RunLineage, warning: str) -> RowView:
         return RowView("The rows of this warning are not known. Run the flow again.")
     summary = f'{counted(len(rows.positions), "row")} from "{rows.table.label}"'
     return _rows_of(lineage, rows.table, rows.positions, summary, first_columns=rows.columns)
+
+
+def refused_view(error: VgdError | None) -> RowView:
+    """Return the rows that have made a step fail."""
+    rows, jumps = rows_of_error(error)
+    if rows is None:
+        return RowView("No rows make this step fail.")
+    summary = counted(rows.count, "row")
+    if len(rows.table) < rows.count:
+        summary = f"The first {len(rows.table):,} of {summary}"
+    return RowView(summary, TableView(moved_to_front(rows.table, [rows.column])), jumps)
 
 
 def repeated_view[T: TracedTable](lineage: Lineage[T], trace: Trace, node: str) -> RowView:

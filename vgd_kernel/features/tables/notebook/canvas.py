@@ -46,5 +46,5 @@ def attach(backend: CanvasBackend) -> None:
     def deferred(name: str) -> Ask:
         return lambda **args: row_questions().answer(name, args)
 
-    names = ("data.counts", "data.trace", "data.view", "data.warned")
+    names = ("data.counts", "data.refusal", "data.trace", "data.view", "data.warned")
     backend.questions.add({name: deferred(name) for name in names})

@@ -3,6 +3,7 @@
 | question | answer |
 | --- | --- |
 | ``data.counts`` | the numbers of a step's dropped or unmatched rows |
+| ``data.refusal`` | the remedies of a node's last error, and the number of its rows |
 | ``data.trace`` | the steps that lead to a row, with the number of its source rows at each |
 | ``data.warned`` | the number of rows that each of a node's warnings is about |
 | ``data.view`` | a summary of such rows, and a ``ref`` with which ``data.rows`` pages them |
@@ -18,9 +19,11 @@ from typing import Any, NamedTuple
 from uuid import uuid4
 
 from vgd_kernel.features.tables.inspection.changes import changes_view, pairing_of
+from vgd_kernel.features.tables.inspection.refusals import describe_refusal
 from vgd_kernel.features.tables.inspection.row_views import (
     RowView,
     left_out_view,
+    refused_view,
     repeated_view,
     steps_of,
     traced_view,
@@ -31,7 +34,7 @@ from vgd_kernel.features.tables.lineage.run_lineage import RunLineage, views_of
 from vgd_kernel.features.tables.lineage.sent_tables import SentTable
 from vgd_kernel.features.tables.lineage.source_rows import Trace
 from vgd_kernel.features.tables.lineage.tracing import Lineage, Output
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.notebook.previous_results import PreviousResults, table_result
 from vgd_kernel.services.inspection import Inspection, Questions
 from vgd_kernel.services.inspection.node_data import ComputedTable, DataQuestions, port_of
@@ -190,8 +193,15 @@ class FlowRowQuestions(RowQuestions):
 
     def questions(self) -> Questions:
         questions = super().questions()
-        questions.add({"data.warned": self.warned})
+        questions.add({"data.refusal": self.refusal, "data.warned": self.warned})
         return questions
+
+    def refusal(self, node: str) -> dict[str, Any]:
+        return describe_refusal(self._last_error(node))
+
+    def _last_error(self, node: str) -> VgdError | None:
+        data = self._shown.node_data(node)
+        return data.errors[-1].exception if data and data.errors else None
 
     async def warned(self, node: str, warnings: Sequence[str]) -> list[int]:
         """Count the rows of each of a node's warnings; 0 if it is not about cells."""
@@ -201,7 +211,9 @@ class FlowRowQuestions(RowQuestions):
     async def view(
         self, node: str, kind: str, trace: str = "", warning: str = ""
     ) -> dict[str, Any]:
-        """Also compute the kind ``warned``, which needs the text of a ``warning``."""
+        """Also compute the kinds ``refused`` and ``warned``, which needs a ``warning``."""
+        if kind == "refused":
+            return self._answer(refused_view(self._last_error(node)))
         if kind != "warned":
             return await super().view(node, kind, trace)
         return self._answer(await asyncio.to_thread(warned_view, self._lineage(node), warning))

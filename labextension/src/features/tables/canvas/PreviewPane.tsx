@@ -9,11 +9,12 @@ import { useWarnings } from '../../../canvas/data/Warnings.js';
 import { Figure } from '../../../canvas/Figure.js';
 import type { Host } from '../../../canvas/host.js';
 import { Icon } from '../../../canvas/icons.js';
+import { Remedies } from './RemedyPane.js';
 import type { PreviewState } from './usePreview.js';
 import { useTrial, type Trial } from './useTrial.js';
 
 export function PreviewPane(props: PreviewState): JSX.Element {
-  const { preview, isStale, trialDraft, reload } = props;
+  const { node, preview, isStale, trialDraft, reload } = props;
   const { host, ui } = useEditor();
   const [isFolded, setFolded] = useState(false);
   const isInForm = ui.tablePanel === null;
@@ -21,6 +22,7 @@ export function PreviewPane(props: PreviewState): JSX.Element {
   const { problem, figures, isCut, decision } = preview;
   const trial = useTrial(trialDraft);
   const result = trial.result ?? preview.result;
+  const table = problem?.ref ?? result?.ref;
   const warnings = useWarnings(isInForm ? [] : preview.notes, { noun: 'note' });
   const notes = (
     <div className="vgd-rows-notes" data-testid="table-notes">
@@ -43,7 +45,7 @@ export function PreviewPane(props: PreviewState): JSX.Element {
       aria-label="Preview"
       aria-busy={isStale}
       data-open={isOpen}
-      data-wrong={problem !== null}
+      data-wrong={problem !== null && !problem.ref}
       data-testid="table-preview"
       {...KEPT_EVENTS}
     >
@@ -63,7 +65,7 @@ export function PreviewPane(props: PreviewState): JSX.Element {
           <strong>Preview</strong>
         )}
         <span role="status" data-testid="table-size">
-          {problem ? '' : sizeText(preview)}
+          {problem ? problem.ref && 'Bad rows' : sizeText(preview)}
           {isCut ? ' (first rows only)' : ''}
         </span>
         {isInForm ? null : notes}
@@ -82,6 +84,9 @@ export function PreviewPane(props: PreviewState): JSX.Element {
       {isOpen ? (
         <>
           {isInForm ? notes : null}
+          {problem?.refusal ? (
+            <Remedies id={node} refusal={problem.refusal} isStale={isStale} />
+          ) : null}
           {warnings.list}
           {trialDraft && result && !problem ? <TrialBar {...trial} /> : null}
           <div className="vgd-rows-body" tabIndex={0} role="group" aria-label="Result">
@@ -89,7 +94,7 @@ export function PreviewPane(props: PreviewState): JSX.Element {
             {figures.map((figure, index) => (
               <Figure key={index} figure={figure} />
             ))}
-            {result?.ref ? <PreviewGrid {...props} table={result.ref} /> : null}
+            {table ? <PreviewGrid {...props} table={table} /> : null}
           </div>
         </>
       ) : null}
@@ -155,6 +160,7 @@ function Placeholder(props: PreviewState): JSX.Element | null {
 function PreviewGrid(props: PreviewState & { readonly table: string }): JSX.Element {
   const { node, table, preview } = props;
   const [query, setQuery] = useState<Query>({ search: '', sort: null });
+  const badColumn = preview.problem?.refusal?.column;
   const editor = useEditor();
   const host = useMemo(() => {
     const ask: Host['ask'] = (question, args = {}) =>
@@ -171,7 +177,7 @@ function PreviewGrid(props: PreviewState & { readonly table: string }): JSX.Elem
             origin={preview.sendsTable ? { node, port: 0 } : undefined}
             stepsHint={`${preview.problem ? 'Complete' : 'Close'} the form to add a step`}
             onQuery={setQuery}
-            markedColumns={preview.usedColumns}
+            markedColumns={badColumn ? [badColumn] : preview.usedColumns}
           />
         </div>
       </EditorContext.Provider>

@@ -19,6 +19,7 @@ import { FilterInput } from './FilterInput.js';
 import { initialFields } from './initialFields.js';
 import { PlotInput } from './PlotInput.js';
 import { PreviewPane } from './PreviewPane.js';
+import { RemedyPane } from './RemedyPane.js';
 import { valueActions } from './stepCommands.js';
 import { TableInput } from './TableInput.js';
 import { PreviewContext, usePreview, type PreviewState } from './usePreview.js';
@@ -98,6 +99,7 @@ const feature: CanvasFeature = {
     nodeFooters: [StepMarks],
     columnTools: [ColumnMenu],
     valueActions: [valueActions],
+    failureTools: [RemedyPane],
     initialFields: [initialFields],
     formRules: [{ type: 'write table', complete: withMatchingFormat }],
     afterSave: [offerRename],

@@ -3,6 +3,7 @@
 import type { Completion, Completions } from '../../../model/completion.js';
 import { isObject, type JsonObject } from '../../../model/entry.js';
 import type { Suggestion } from '../../../model/suggestions.js';
+import type { Refusal } from './remedies.js';
 
 export interface Column {
   readonly name: string;
@@ -37,6 +38,9 @@ export interface TableProblem {
   readonly field?: string;
   /** The invalid range of the field's text, in code points. */
   readonly span?: readonly [number, number] | null;
+  readonly refusal?: Refusal;
+  /** Addresses the rows that have caused it. */
+  readonly ref?: string;
 }
 
 /** Settings that were detected from the data, which the form saves on Done. */
