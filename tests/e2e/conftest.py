@@ -10,6 +10,7 @@ import asyncio
 import contextlib
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
+from http import HTTPStatus
 from pathlib import Path
 
 import programs
@@ -19,7 +20,7 @@ from page_scripts import KEEP_WAITING
 from patience import PATIENCE_MS, PATIENCE_S
 from playwright._impl.assertions import LocatorAssertions
 from playwright._impl.frame import Frame
-from playwright.sync_api import Browser, Page, expect, sync_playwright
+from playwright.sync_api import Browser, Page, Response, expect, sync_playwright
 
 expect.set_options(timeout=PATIENCE_MS)
 
@@ -50,6 +51,40 @@ async def _evaluate_in_time(self, *arguments, **options):
 
 
 Frame.evaluate = _evaluate_in_time
+
+_server_errors: list[str] = []
+
+
+def _watching(create: Callable) -> Callable:
+    """Wrap a method of `Browser`, so that the contexts which tests open themselves count too."""
+
+    def note(response: Response) -> None:
+        if response.status == HTTPStatus.INTERNAL_SERVER_ERROR:
+            _server_errors.append(f"{response.request.method} {response.url}")
+
+    def watched(self, **options):
+        created = create(self, **options)
+        getattr(created, "context", created).on("response", note)
+        return created
+
+    return watched
+
+
+Browser.new_context = _watching(Browser.new_context)
+Browser.new_page = _watching(Browser.new_page)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call():
+    """Fail a test whose browser has received a response of 500, even if no page shows it."""
+    try:
+        result = yield
+    finally:
+        errors = _server_errors.copy()
+        _server_errors.clear()
+    assert not errors, f"The server responded with 500 to: {', '.join(errors)}"
+    return result
+
 
 VIEWPORT = {"width": 1400, "height": 950}
 FAILED = pytest.StashKey[bool]()

@@ -3,6 +3,8 @@
 import json
 from datetime import UTC, datetime
 
+import pytest
+
 from vgd_kernel import Flow
 from vgd_kernel.features.jobs.model import Job
 from vgd_kernel.features.jobs.preview import MAX_PER_DAY, preview, scheduled_runs
@@ -45,3 +47,17 @@ def test_a_job_that_runs_all_the_time_leaves_room_for_the_other_days_of_a_calend
     found = scheduled_runs([job], NOW, NOW + 3 * DAY_S)
     days = [int((due - NOW) // DAY_S) for _, due in found]
     assert [days.count(day) for day in range(3)] == [MAX_PER_DAY] * 3
+
+
+@pytest.mark.parametrize(
+    ("fields", "field"),
+    [
+        ({"target": ""}, "target"),
+        ({"trigger": {"kind": "jobs", "jobs": []}}, "trigger.jobs"),
+        ({"trigger": {"kind": "file", "path": ""}}, "trigger.path"),
+        ({"trigger": {"kind": "topic", "topic": ""}}, "trigger.topic"),
+    ],
+)
+@pytest.mark.asyncio
+async def test_an_empty_field_is_a_problem_of_that_field(schedule, fields, field):
+    assert field in dict((await schedule.preview({"target": "report.ipynb", **fields})).problems)
