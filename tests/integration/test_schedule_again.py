@@ -1,7 +1,6 @@
 """Running a cell again updates its job, and a canvas knows the copies of its flow."""
 
 import json
-import logging
 import os
 import shutil
 from pathlib import Path
@@ -14,7 +13,7 @@ from waiting import wait_until
 import vgd_kernel as vgd
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.jobs import receipts
-from vgd_kernel.features.jobs.notebook import generated_files, schedule_calls, submission
+from vgd_kernel.features.jobs.notebook import generated_files, schedule_calls
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook import server
 from vgd_kernel.notebook.drawn.notebook import Cell, Notebook
@@ -44,7 +43,6 @@ class Session:
 
     def restart(self):
         self.patch.setattr(schedule_calls, "_executions", {})
-        self.patch.setattr(submission, "_created", {})
 
     def run(self, source, cell="c", value="one", **options):
         origin = {"writesCells": {"sources": [[id, ""] for id in self.cells]}}
@@ -284,7 +282,7 @@ def test_two_cells_can_share_a_job(session):
         assert [session.value_of(id) for id in session.jobs()] == ["two"]
 
 
-def test_unattended_code_adds_jobs_unless_it_asks_to_replace(session, caplog):
+def test_replace_resets_the_options_that_a_script_leaves_out(session, caplog):
     def run(arguments):
         session.restart()
         session.run(f"flow.schedule({arguments})", is_unattended=True)
@@ -296,12 +294,40 @@ def test_unattended_code_adds_jobs_unless_it_asks_to_replace(session, caplog):
     assert (job["id"], job["trigger"]["every_s"], job["retries"]["times"]) == (id, 120, 0)
     assert "duplicate" not in caplog.text
     assert "lost these settings: retries." in caplog.text
-    with caplog.at_level(logging.WARNING):
-        run("120")
+    run("120, replace=False")
     assert len(session.jobs()) == 2
-    assert "pass replace=True" in caplog.text
     with pytest.raises(FlowError, match='2 jobs are named "rides"'):
         run("120, replace=True")
+
+
+@pytest.mark.parametrize(
+    "call", ["flow.schedule(", 'flow.save("own.flow.json"); vgd.schedule("own.flow.json", ']
+)
+def test_a_script_updates_the_job_of_the_same_name_and_file(session, call):
+    def run(arguments, value="one"):
+        session.run(f"{call}{arguments})", value=value, is_unattended=True)
+
+    run("60, parameters={'city': 'Oslo'}, retries=2")
+    (id,) = session.jobs()
+    run("120, parameters={'city': 'Oslo'}", "two")
+    (job,) = session.jobs().values()
+    assert (job["id"], job["trigger"]["every_s"], job["retries"]["times"]) == (id, 120, 2)
+    assert session.value_of(id) == "two"
+    for other in ("parameters={'city': 'Rome'}", ""):
+        with pytest.raises(FlowError, match=r"other parameters.*name=.*replace=True"):
+            run(f"60, {other}", "two" if "save" in call else "refused")
+    assert (session.jobs(), session.value_of(id)) == ({id: job}, "two")
+    run(f"60, parameters={{'city': 'Rome'}}, name={job['name']!r}")
+    assert [each["parameters"] for each in session.jobs().values()] == [{"city": "Rome"}]
+    run("60, parameters={'city': 'Bern'}, name='second'")
+    assert len(session.jobs()) == 2
+
+
+def test_a_cell_updates_a_job_that_was_added_elsewhere(session):
+    built("one").save("own.flow.json")
+    id = session.client.create_job(str(Path("own.flow.json").resolve()))["id"]
+    session.run('vgd.schedule("own.flow.json", 60)')
+    assert {key: job["when"] for key, job in session.jobs().items()} == {id: "every 1 min"}
 
 
 def test_replace_warns_of_a_namesake_that_runs_another_file(session, caplog):

@@ -205,7 +205,7 @@ def run(arguments: argparse.Namespace) -> int:
 def _add_job(client: Client, arguments: argparse.Namespace) -> int:
     """Create or replace a job, and show it."""
     from vgd_kernel.features.jobs.client import job_target  # brings an HTTP client
-    from vgd_kernel.features.jobs.notebook.submission import Spelling, Submission, duplicate_warning
+    from vgd_kernel.features.jobs.notebook.submission import Spelling, Submission
 
     fields = read_fields(arguments)
     refuse_unused(arguments, fields["trigger"]["kind"])
@@ -225,7 +225,11 @@ def _add_job(client: Client, arguments: argparse.Namespace) -> int:
         others = client.jobs()
         job = client.create_job(target, **{**fields, "parameters": values})
         if namesake := next((each for each in others if each["name"] == job["name"]), None):
-            warn(duplicate_warning(namesake, spelling))
+            warn(
+                f'A job named "{job["name"]}" already runs {namesake["target"]} (ID '
+                f"{namesake['id']}), so now there is a duplicate. Remove one of them, and pass "
+                "--replace to update the job instead of adding one."
+            )
         return job
 
     def replace(values: dict[str, Any]) -> dict[str, Any]:

@@ -66,10 +66,8 @@ class FlowJobs(BaseFlow):
             timezone: The IANA time zone for a cron expression. Defaults to the local time zone.
             space: On a JupyterHub, the ``@GROUP`` space to run in. The file is copied there.
             bring_packages: Allow runs to install the Python packages that the flow declares.
-            replace: True updates the job that ``name`` names, or else the one of the same name and
-                file. False always adds a job. By default, a notebook cell that you run again
-                updates the job that it made. Scripts and unattended notebooks add a job, and warn
-                if it is a duplicate.
+            replace: By default, the job of the same name and file is updated. True also resets
+                the options that you leave out, and False adds a job; see `vgd_kernel.schedule`.
             fields: Other job settings, such as ``retries={"times": 3}`` or ``timeout_s=600``.
 
         Raises:
@@ -101,9 +99,9 @@ class FlowJobs(BaseFlow):
             if former.is_certain:  # the call keeps its job, also among several calls
                 targets += [former.name, relative_path(former.path, Path.cwd())]
         submission = Submission(server, space, targets, plan, replace=replace)
-        ids = None
+        ids, own_files = None, list(self._generated_files(()).all_own())
+        submission.check([*own_files, *map(scheduled_file, own_files)], is_named=bool(name))
         if submission.previous or submission.is_interactive:
-            own_files = list(self._generated_files(()).all_own())
             ids = [submission.previous, *submission.unclaimed(own_files)]
         existing, paths = set(Path().iterdir()), (self.path, self._generated)
         file, switching = self._save_for_job(

@@ -83,10 +83,10 @@ def schedule(
             with your name in that space. If it does not exist locally, it is treated as a path in
             that space.
         files: Additional files or folders to copy, up to 25 MB per file.
-        replace: True updates the job that ``name`` names, or else the one of the same name and
-            file. False always adds a job. By default, a notebook cell that you run again updates
-            the job that it made, and keeps the options that the call never set. Scripts and
-            unattended notebooks add a job, and warn if it is a duplicate.
+        replace: By default, the call updates the job that its cell made, or else the one of the
+            same name and file, and keeps the options that it never set. A script's call with other
+            ``parameters`` than that job's needs ``name`` or True. True resets the options that you
+            leave out, and with ``name`` it updates that job whatever it runs. False adds a job.
         fields: Other job settings, such as ``retries=3``, ``timeout_s=600``,
             ``on_interrupt="fail"`` for a job that is unsafe to repeat after a server restart,
             ``record_pandas=True`` to keep a notebook's pandas steps in each run's history, or

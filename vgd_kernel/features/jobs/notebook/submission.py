@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -14,7 +15,10 @@ from vgd_kernel.features.jobs.model import JobPlan
 from vgd_kernel.features.jobs.notebook.generated_files import runs_file
 from vgd_kernel.features.jobs.notebook.schedule_calls import ScheduleCall
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.parameters import Parameter, ParameterError, typed
+from vgd_kernel.services.base_client import request_value
 from vgd_kernel.services.local_zone import with_zone
+from vgd_kernel.toolkit.security.literal_secrets import references_in
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client
@@ -34,16 +38,13 @@ class Spelling(NamedTuple):
 
 PYTHON = Spelling()
 
-_created: dict[str, Json] = {}
-"""The plans of the jobs that this process scheduled, by job ID."""
-
 
 class Submission:
     """One ``schedule()`` call and the job that it updates.
 
     Attributes:
         previous: The ID of the job that the call made when its cell ran before, or empty.
-        is_interactive: The call is in a cell, and jobs are not matched by name.
+        is_interactive: The call is in a cell, which keeps the job that it made.
     """
 
     def __init__(
@@ -78,6 +79,31 @@ class Submission:
             if any(runs_file(job, file, self._server, self._space) for file in files)
         ]
 
+    def check(self, files: Collection[Path], *, is_named: bool) -> None:
+        """Refuse what `send` would refuse, before a file that a job runs is overwritten."""
+        ids = self.unclaimed(files)
+        if not self._replace and not self._receipt:
+            self._updated_among([job for job in self._jobs if job["id"] in ids], is_named=is_named)
+
+    def _updated_among(self, twins: Sequence[Json], *, is_named: bool) -> Sequence[Json]:
+        """Return those jobs of this name and file that a call without ``replace`` may mean.
+
+        Raises:
+            FlowError: A script may as well mean another job, since its parameters differ.
+        """
+        values = self._plan.get("parameters", {})
+        same = [job for job in twins if _are_stored_as(values, job["parameters"])]
+        if same or is_named or not twins:
+            return same or twins
+        if self._call:  # the calls of a notebook keep their own jobs, as in a loop over regions
+            claimed = {each.job for each in self._call.receipts}
+            return [job for job in twins if job["id"] not in claimed]
+        raise FlowError(
+            f'The job "{twins[0]["name"]}" already runs {twins[0]["target"]} with other '
+            f"parameters. To add a second job, give it its own {self._spelling.name}. To change "
+            f"this one, pass {self._spelling.replace}."
+        )
+
     def send(self, target: str, *, is_named: bool, switching: Collection[str] = ()) -> Json:
         """Create or update the job, and return it.
 
@@ -92,8 +118,10 @@ class Submission:
             for job in namesakes
             if job["id"] in switching or runs_file(job, Path(target), self._server, self._space)
         ]
-        twins = twins or (namesakes if is_named else [])
-        replaced = twins if self._replace else []
+        if self._replace:
+            replaced = twins or (namesakes if is_named else [])
+        else:
+            replaced = [] if self._receipt else self._updated_among(twins, is_named=is_named)
         if self._receipt:
             job = self._update(self.previous, target, self._receipt.settings)
         elif len(replaced) > 1:
@@ -101,6 +129,8 @@ class Submission:
                 f'{len(replaced)} jobs are named "{name}", so it is unclear which one to replace. '
                 f"Remove all but one: {', '.join(job['id'] for job in replaced)}."
             )
+        elif replaced and not self._replace:
+            job = self._update(replaced[0]["id"], target, ())
         elif replaced:
             job = self._update(replaced[0]["id"], target, JobPlan.model_fields.keys() - {"paused"})
             omitted = JobPlan.model_fields.keys() - {"target", *self._plan}
@@ -111,14 +141,12 @@ class Submission:
                 )
         else:
             job = self._server.create_job(target, **self._plan)
-            self._warn_about(twins)
             if self._replace and namesakes:
                 self._warn(
                     f'The job "{name}" (ID {namesakes[0]["id"]}) runs another file, '
                     f"{namesakes[0]['target']}, so it was not replaced, and now both run. Remove "
                     f"one, and pass {self._spelling.name} to replace a job whatever it runs."
                 )
-        _created[job["id"]] = self._plan
         if self._call:
             self._call.record(job["id"], self._receipt)
         return job
@@ -129,22 +157,18 @@ class Submission:
         fields = {name: defaults[name] for name in reset if name in defaults} | dict(self._plan)
         fields |= {"target": target, "trigger": with_zone(fields["trigger"])}
         job = self._server.change_job(id, **fields)
-        if self.is_interactive:
-            say(f'Updated the job "{job["name"]}".')
+        if not self._replace:
+            say(f'Updated the job "{job["name"]}".', error=not self.is_interactive)
         return job
 
-    def _warn_about(self, twins: list[dict[str, Any]]) -> None:
-        """Warn about duplicates, except the jobs that other calls of this program made."""
-        others = {each.job for each in self._call.receipts} if self._call else set()
-        others |= {id for id, plan in _created.items() if plan != self._plan}
-        if duplicate := next((job for job in twins if job["id"] not in others), None):
-            self._warn(duplicate_warning(duplicate, self._spelling))
 
+def _are_stored_as(values: Json, stored: Json) -> bool:
+    """Return whether a call's parameters are a job's, which the server has converted."""
 
-def duplicate_warning(other: Json, spelling: Spelling) -> str:
-    """Return the warning for a new job that has the name of another one."""
-    return (
-        f'A job named "{other["name"]}" already runs {other["target"]} (ID {other["id"]}), so now '
-        f"there is a duplicate. Remove one of them, and pass {spelling.replace} to update the job "
-        "instead of adding one."
-    )
+    def is_same(value: Any, other: Any) -> bool:
+        with suppress(ParameterError):
+            value = typed(Parameter("", other, type(other).__name__), value)
+        return value == other or bool(references_in(str(other)))  # a secret cannot be compared
+
+    values = request_value(values)
+    return values.keys() == stored.keys() and all(is_same(values[k], stored[k]) for k in values)
