@@ -54,6 +54,7 @@ paths:
                     type: array
                     items: {type: object, required: [field, text], properties: {field: {type: string}, text: {type: string}}}
                   warnings: {type: array, items: {type: string}, description: Likely mistakes that are still accepted.}
+                  cell_to_tag: {type: [integer, "null"], description: The index of the notebook's cell that must be tagged `parameters` for a value to be used.}
                   when: {type: string, description: A human-readable schedule.}
                   next: {type: array, items: {type: number}, description: "The next run times, in seconds since the epoch."}
                   defaults: {$ref: "#/components/schemas/JobFields"}

@@ -20,6 +20,7 @@ from vgd_kernel.features.jobs.model import (
     Trigger,
     trigger_text,
 )
+from vgd_kernel.features.jobs.running.notebook_parameters import UntaggedError
 from vgd_kernel.features.jobs.store.jobs import DueJob, JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.features.jobs.timetable import CronError, count_due, next_due
@@ -46,12 +47,14 @@ class Preview:
         when: The trigger in words; empty if it is invalid.
         next: The next due times, seconds since the epoch.
         warnings: Likely mistakes that are accepted anyway.
+        cell_to_tag: The index of the notebook's cell whose missing tag causes a problem, if any.
     """
 
     problems: tuple[tuple[str, str], ...]
     when: str
     next: tuple[float, ...]
     warnings: tuple[str, ...] = ()
+    cell_to_tag: int | None = None
 
 
 def preview(fields: Mapping[str, Any], checks: JobValidator, now: float) -> Preview:
@@ -59,7 +62,7 @@ def preview(fields: Mapping[str, Any], checks: JobValidator, now: float) -> Prev
     generated = {"id": "new", "created": now}
     problems: dict[str, str] = {}
     # validation stops at the first error, so omit parts to find the others
-    warnings = list[str]()
+    warnings, cell_to_tag = list[str](), None
     for left_out in ("", "trigger", "parameters"):
         subset = {name: value for name, value in fields.items() if name != left_out}
         try:
@@ -72,6 +75,8 @@ def preview(fields: Mapping[str, Any], checks: JobValidator, now: float) -> Prev
             ]
         except FieldError as error:
             problems |= dict(error.problems)
+            if isinstance(error.__cause__, UntaggedError):
+                cell_to_tag = error.__cause__.cell
     when, times = "", list[float]()
     try:  # the trigger alone, regardless of other errors
         job = read_job(
@@ -85,7 +90,7 @@ def preview(fields: Mapping[str, Any], checks: JobValidator, now: float) -> Prev
         when = in_words(job.trigger)
     except FieldError, CronError:
         pass  # already among the problems
-    return Preview(tuple(problems.items()), when, tuple(times), tuple(warnings))
+    return Preview(tuple(problems.items()), when, tuple(times), tuple(warnings), cell_to_tag)
 
 
 def defaults() -> dict[str, Any]:

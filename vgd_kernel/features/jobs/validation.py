@@ -26,6 +26,7 @@ from vgd_kernel.features.jobs.model import (
     TimeTrigger,
     TopicTrigger,
 )
+from vgd_kernel.features.jobs.nodes._steps import as_rows
 from vgd_kernel.features.jobs.notebook_secrets import (
     RESULTS_PLACE,
     is_reference,
@@ -35,7 +36,12 @@ from vgd_kernel.features.jobs.notebook_secrets import (
 from vgd_kernel.features.jobs.running.cache import has_dated_file_names, reads_due_time
 from vgd_kernel.features.jobs.running.flow_parameters import STARTING, read_flow
 from vgd_kernel.features.jobs.running.kernels import check_kernel, kernel_of, language_of
-from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
+from vgd_kernel.features.jobs.running.notebook_parameters import (
+    UntaggedError,
+    code_of,
+    read_notebook,
+    refuse_overwritten,
+)
 from vgd_kernel.features.jobs.running.parameters import TargetError, due_value, type_warnings
 from vgd_kernel.features.jobs.running.targets import (
     FLOW,
@@ -46,6 +52,7 @@ from vgd_kernel.features.jobs.running.targets import (
 )
 from vgd_kernel.features.jobs.timetable import CronError, due_text, next_cron, zone
 from vgd_kernel.model.checks.validation import check
+from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.document.tab_parameters import secret_parameters
 from vgd_kernel.model.errors import FlowError, wanted
 from vgd_kernel.model.parameters import ParameterError
@@ -83,7 +90,7 @@ def read_job(data: Mapping[str, Any]) -> Job:
     try:
         return Job.model_validate(data)
     except ValidationError as error:
-        problems = error.errors(include_url=False, include_context=False)
+        problems = error.errors(include_url=False)
         raise FieldError(*(_problem(dict(item)) for item in problems)) from None
 
 
@@ -168,6 +175,8 @@ class JobValidator:
         elif job.kernel:
             text = f"{job.target} is a flow and does not use a kernel. Remove the kernel option."
             raise FieldError(("kernel", text))
+        else:
+            self._check_notebook_steps(job)
         if job.record_pandas:
             self._check_recording(job)
         target = self.path(job.target).relative_to(self.root)
@@ -188,6 +197,21 @@ class JobValidator:
         except TargetError as error:
             raise FieldError(("kernel" if job.kernel else "target", str(error))) from None
 
+    def _check_notebook_steps(self, job: Job) -> None:
+        """Refuse a flow whose step passes a value that its notebook would overwrite."""
+        flow = self.path(job.target)
+        for entry in expand(read_flow(flow)).nodes.values():
+            if has_type(entry, "notebook") and not entry.get("d"):
+                names = {str(row.get("p")) for row in _rows_of(entry)}
+                try:
+                    notebook = self.path(str(flow.parent / str(entry.get("notebook"))))
+                    if (known := read_parameters(notebook)) is not None:
+                        refuse_overwritten(notebook, names - known.keys())
+                except TargetError:
+                    continue  # an earlier step may write it
+                except UntaggedError as error:
+                    raise FieldError(("target", str(error))) from None
+
     def _check_recording(self, job: Job) -> None:
         path = self.path(job.target)
         if kind_of(path) != "notebook":
@@ -204,7 +228,7 @@ class JobValidator:
         except ParameterError as error:
             known = self.form(job.target)["parameters"] or ()
             if name not in [each["name"] for each in known]:
-                raise FieldError(("trigger.parameter", str(error))) from None
+                raise FieldError(("trigger.parameter", str(error))) from error
 
     def _check_due_parameter(self, job: Job, name: str, now: float) -> None:
         self._check_parameter(job, name)
@@ -319,7 +343,7 @@ class JobValidator:
         except TargetError as error:
             raise FieldError(("target", str(error))) from None
         except ParameterError as error:
-            raise FieldError((f"parameters.{error.name}", str(error))) from None
+            raise FieldError((f"parameters.{error.name}", str(error))) from error
 
     def run_values(self, parameters: Mapping[str, Any]) -> dict[str, Any]:
         """Return a run's parameters with a notebook's secrets; raise `FlowError` if one is lost."""
@@ -414,6 +438,12 @@ class JobValidator:
                 "relative path such as 'notebooks/report.ipynb'."
             )
         return path
+
+
+def _rows_of(step: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    with contextlib.suppress(ValueError, TypeError):  # the flow's own check reports it
+        return [row for row in as_rows(step.get("parameters")) if isinstance(row, Mapping)]
+    return []
 
 
 def _takes_payload(entry: Mapping[str, Any]) -> bool:

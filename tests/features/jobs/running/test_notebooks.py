@@ -12,6 +12,7 @@ from vgd_kernel.features.jobs.running import Outcome, cache
 from vgd_kernel.features.jobs.running.notebooks import Notebooks
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import read_results
+from vgd_kernel.model.parameters import ParameterError
 from vgd_kernel.model.services import StepRun
 from vgd_kernel.toolkit.security.guard import NO_GUARD
 from vgd_kernel.toolkit.security.redaction import conceal
@@ -190,6 +191,8 @@ async def test_a_forgotten_tag_is_reported_if_a_value_comes_in(notebooks, report
     assert statuses == ["", "inputs ignored: no parameters tag"]
     (warning,) = warnings
     assert "sets n itself and ignores the incoming value" in warning
+    with pytest.raises(ParameterError, match="would ignore the value for 'n'"):
+        await notebooks.run(report, {"n": 7})
 
 
 def test_a_folder_that_a_result_names_must_keep_its_listing(report):

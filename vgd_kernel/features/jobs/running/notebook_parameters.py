@@ -5,12 +5,12 @@ import io
 import json
 import re
 import tokenize
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.jobs.running.parameters import TargetError
-from vgd_kernel.model.parameters import TYPES, Parameter
+from vgd_kernel.model.parameters import TYPES, Parameter, ParameterError
 
 TAG = "parameters"
 """Tag of the cell that papermill takes for the parameters."""
@@ -34,6 +34,18 @@ _TIME_METHODS = frozenset({
 
 _MAGIC = re.compile(r"^[%!].*$", re.MULTILINE)
 """Lines for IPython alone."""
+
+
+class UntaggedError(ParameterError):
+    """A notebook would overwrite a value that is passed to it.
+
+    Attributes:
+        cell: The index of the cell that only lacks the tag; None if the code has to change.
+    """
+
+    def __init__(self, text: str, *, name: str, cell: int | None) -> None:
+        super().__init__(text, name=name)
+        self.cell = cell
 
 
 def read_notebook(path: Path) -> dict[str, Any]:
@@ -90,9 +102,72 @@ def notebook_parameters(notebook: Mapping[str, Any]) -> dict[str, Parameter] | N
     """Return the parameters of a notebook by name, None when its language is not Python."""
     if notebook["metadata"].get("language_info", {}).get("name", "python") != "python":
         return None
-    tagged = (cell for cell in notebook["cells"] if TAG in cell.get("metadata", {}).get("tags", ()))
-    first = next(tagged, None)  # papermill's rule: values stand behind it, so others would win
-    return {} if first is None else _parse("".join(first.get("source", "")))
+    first = _tagged_index(notebook)
+    return {} if first is None else _parse("".join(notebook["cells"][first].get("source", "")))
+
+
+def _tagged_index(notebook: Mapping[str, Any]) -> int | None:
+    """Return the cell behind which papermill puts the values; without one, they come first."""
+    tags = (cell.get("metadata", {}).get("tags", ()) for cell in notebook["cells"])
+    return next((index for index, each in enumerate(tags) if TAG in each), None)
+
+
+def refuse_overwritten(path: Path, names: Collection[str]) -> None:
+    """Raise `UntaggedError` if a notebook assigns one of these names before it has read it."""
+    notebook, unread = read_notebook(path), set(names)
+    tagged = _tagged_index(notebook)
+    for index, cell in enumerate(notebook["cells"]):
+        if cell["cell_type"] != "code" or (tagged is not None and index <= tagged):
+            continue
+        source = "".join(cell["source"])
+        try:
+            statements = ast.parse(_MAGIC.sub("", source)).body
+        except SyntaxError:
+            unread -= set(re.findall(r"\w+", source))
+            continue
+        unread -= set(re.findall(r"\w+", " ".join(_MAGIC.findall(source))))
+        for statement in statements:
+            unread -= _names_read(statement)
+            for name in sorted(unread & _names_assigned(statement)):
+                is_used_here = any(name in _names_read(each) for each in statements)
+                is_taggable = tagged is None and not is_used_here and name in _parse(source)
+                remedy = (
+                    f"Tag that cell '{TAG}'."
+                    if is_taggable
+                    else f"Move the assignment into {'a' if tagged is None else 'the first'} cell "
+                    f"tagged '{TAG}', above the code that uses it."
+                )
+                raise UntaggedError(
+                    f"{path.name} would ignore the value for {name!r}, because cell {index + 1} "
+                    f"assigns it again. {remedy}",
+                    name=name,
+                    cell=index if is_taggable else None,
+                )
+
+
+def _names_assigned(statement: ast.stmt) -> set[str]:
+    match statement:
+        case ast.Assign(targets=targets):
+            pass
+        case ast.AnnAssign(target=target, value=ast.expr()):
+            targets = [target]
+        case _:
+            return set()
+    nodes = (node for target in targets for node in ast.walk(target))
+    return {each.id for each in nodes if isinstance(each, ast.Name) and type(each.ctx) is ast.Store}
+
+
+def _names_read(statement: ast.stmt) -> set[str]:
+    """Return the variables that a statement may read, also through ``globals()`` or a query."""
+    names, texts = set[str](), set[str]()
+    for node in ast.walk(statement):
+        match node:
+            case ast.Name(id=name, ctx=ast.Load()) | ast.AugAssign(target=ast.Name(id=name)):
+                names.add(name)
+            case ast.Constant(value=str(text)):
+                texts.add(text)
+                names.update(re.findall(r"@(\w+)", text))
+    return names | texts if names & {"dir", "globals", "locals", "vars"} else names
 
 
 def untagged(notebook: Mapping[str, Any]) -> list[str]:

@@ -40,6 +40,7 @@ from vgd_kernel.features.jobs.running.notebook_parameters import (
     executed_name,
     notebook_parameters,
     read_notebook,
+    refuse_overwritten,
     untagged,
     untagged_warning,
 )
@@ -190,11 +191,11 @@ class Notebooks:
         """Return a notebook's parameters, warnings, and the unset and the ignored names.
 
         A value is explicit, else offered, else the due time. Unset parameters keep their defaults.
-        An incoming value is ignored if the notebook sets that name in a cell without the tag.
+        An offered value is ignored if the notebook sets that name in a cell without the tag.
 
         Raises:
             TargetError: It cannot be read.
-            ParameterError: A value is of another type.
+            ParameterError: A value is of another type, or an explicit one would be overwritten.
         """
         known = notebook_parameters(data := read_notebook(notebook))
         if known is None:
@@ -204,12 +205,13 @@ class Notebooks:
         if due is not None and due.kind not in NOT_FOR_TIMES:
             values.setdefault(due.name, due_value(due, self._due_time))
         typed = in_types(known, values, of=f"the notebook {notebook.name}", more=True)
+        refuse_overwritten(notebook, explicit.keys() - known.keys())
         warnings = [
             *undeclared(notebook, explicit),
             *type_warnings(known, values, self._due_parameter),
         ]
         constants = [] if known else untagged(data)
-        ignored = [name for name in constants if name in offered or name in explicit]
+        ignored = [name for name in constants if name in offered and name not in explicit]
         return typed, warnings, [name for name in known if name not in values], ignored
 
     async def _execute(

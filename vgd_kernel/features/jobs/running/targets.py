@@ -9,6 +9,7 @@ from vgd_kernel.features.jobs.running.notebook_parameters import (
     NOTEBOOK_SUFFIXES,
     notebook_parameters,
     read_notebook,
+    refuse_overwritten,
 )
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model.parameters import Parameter, ParameterError, in_types
@@ -57,7 +58,8 @@ def typed_values(target: Path, arguments: Mapping[str, Any]) -> dict[str, Any]:
 
     Raises:
         TargetError: See `read_parameters`.
-        ParameterError: A flow has no such parameter, or a value is of another type.
+        ParameterError: A flow has no such parameter, a notebook would overwrite the value, or a
+            value is of another type.
     """
     known, kind = read_parameters(target), run_kind_of(target)
     if known is None:
@@ -69,6 +71,8 @@ def typed_values(target: Path, arguments: Mapping[str, Any]) -> dict[str, Any]:
                     f"The parameter {name!r} refers to a stored secret. Pass the value directly.",
                     name=name,
                 )
+    elif further := arguments.keys() - known.keys():
+        refuse_overwritten(target, further)
     return in_types(known, arguments, of=f"the {kind} {target.name}", more=kind == "notebook")
 
 
