@@ -1283,12 +1283,12 @@ class _SharedMethods:
         keep_partitions: bool = False, escape_formulas: bool = True, warn_of_escapes: bool = True,
         keys: Sequence[str] | None = None, date_format: str = "", template: str = "",
         if_deleted: Literal["keep", "remove", "mark"] = "keep", allow_mass_deletion: bool = False,
-        s3_key_id: str | None = None, s3_secret: str | None = None, description: str | None = None,
-        disabled: bool | None = None, wait_for_inputs: bool | None = None,
-        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        remove_partitions: bool = False, s3_key_id: str | None = None, s3_secret: str | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Writes a table as CSV, Excel, Parquet, Feather, JSON, JSON Lines or SQLite."""
     def xml(

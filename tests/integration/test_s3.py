@@ -54,9 +54,24 @@ def test_partitions_are_replaced_kept_and_appended_as_in_a_local_folder(s3, sale
     assert list(read(s3, url)["id"]) == [1, 2]
     sales().filter_rows("id == 3").write_table(url, append=True, **fields).output()
     assert list(read(s3, url)["id"]) == [1, 2, 3]
-    sales().filter_rows("id == 3").write_table(url, **fields).output()
+    with pytest.raises(RunFailedError, match="remove_partitions=True"):
+        sales().filter_rows("id == 3").write_table(url, **fields).output()
+    assert list(read(s3, url)["id"]) == [1, 2, 3]
+    sales().filter_rows("id == 3").write_table(url, remove_partitions=True, **fields).output()
     assert s3.files().find("lake/sales") == ["lake/sales/shop=north/part-0.parquet"]
     assert s3.files().exists("lake/sales-old/shop=east/part-0.parquet")
+
+
+def test_a_report_replaces_its_own_sheets_and_no_others(s3, sales):
+    url = "s3://lake/shops.xlsx"
+    fields = {"workbook": url, "sheets_by": "shop", **s3.arguments}
+    sales().report("Shops", **fields).output()
+    sales().filter_rows("id == 1").report("Shops", **fields).output()
+    sales().write_table(url, sheet="Notes", **s3.arguments).output()
+    with pytest.raises(RunFailedError, match='would delete the sheet "Notes",'):
+        sales().report("Shops", **fields).output()
+    with s3.files().open("lake/shops.xlsx") as file, pd.ExcelFile(file, "openpyxl") as book:
+        assert book.sheet_names == ["north", "Notes"]
 
 
 @pytest.mark.exhaustive

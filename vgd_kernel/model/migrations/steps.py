@@ -111,4 +111,5 @@ MIGRATIONS = (
             "allowMassDeletion": False,
         },
     ),
+    Migration(2, "write table", {"removePartitions": False}),
 )

@@ -14,11 +14,8 @@ from table_calls import read_files, stored
 from vgd_kernel import Flow
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.tables.formats.options import Options
-from vgd_kernel.features.tables.formats.partition_writing import write_partitions
 from vgd_kernel.features.tables.formats.reader import read_table
-from vgd_kernel.features.tables.formats.writing import Style
 from vgd_kernel.features.tables.plan import planner, sinks
-from vgd_kernel.features.tables.publishing import LocalPublishing
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.features.tables.steps.planning import Planner
 
@@ -135,17 +132,6 @@ def test_wildcards_skip_the_unfinished_files_of_spark(tmp_path, protocol):
 @pytest.mark.exhaustive
 def test_warnings_about_several_files_spell_the_column_as_they_do(read):
     assert 'Column "Tariff"' in read("id,Tariff\n1,2\n", "id,Tariff\n1,day\n").warnings[0]
-
-
-@pytest.mark.exhaustive
-@pytest.mark.parametrize(("keeps", "values"), [(True, [1, 9]), (False, [9])])
-def test_other_partitions_are_kept_or_named(tmp_path, keeps, values):
-    style = Style(partition_by=("day",), keeps_partitions=keeps)
-    for rows in ({"day": [1, 2], "v": [1, 2]}, {"day": [2], "v": [9]}):
-        table = pd.DataFrame(rows)
-        warnings = write_partitions([table], str(tmp_path), style, LocalPublishing(), Options())
-    assert read_table(str(tmp_path), Options()).frame["v"].tolist() == values
-    assert ['removed: "day=1"' in text for text in warnings] == [True] * (not keeps)
 
 
 @pytest.mark.exhaustive

@@ -92,7 +92,7 @@ def test_other_sheets_stay_byte_for_byte(sheet: str, before: dict[str, bytes]) -
 
 
 def test_what_would_damage_a_workbook_is_refused(before: dict[str, bytes]) -> None:
-    with pytest.raises(FlowError, match='it has the sheets "Data", "Notes"'):
+    with pytest.raises(FlowError, match='the workbook has "Data", "Notes"'):
         store(ROWS)
     with pytest.raises(FlowError, match="an Excel table with another layout"):
         store(ROWS[["n"]], sheet="Data")

@@ -184,14 +184,12 @@ def test_written_partitions_are_replaced_or_appended_to():
     rows = duckdb.sql(f"SELECT v, year, region FROM '{files}' ORDER BY v").fetchall()
     assert rows == [(1, 2023, "N/1"), (2, 2023, "S"), (3, 2024, None)]
     next(Path("sales/year=2024").iterdir()).joinpath(".part-0.parquet.crc").touch()
-    assert store([1])["v"].tolist() == [2]
+    assert store([1], remove_partitions=True)["v"].tolist() == [2]
     assert not Path("sales/year=2024").exists()
     assert store([1, 2], append=True)["v"].tolist() == [2, 2, 3]
-    style = Style(format="parquet", partition_by=("year",))
+    style = Style(format="parquet", partition_by=("year",), removes_partitions=True)
     empty = SALES[:0]
-    warnings = write_partitions([empty], "sales", style, LocalPublishing(), Options())
-    (removed,) = warnings
-    assert "all partitions of sales were removed" in removed
+    assert write_partitions([empty], "sales", style, LocalPublishing(), Options()) == []
     assert list(read("sales").frame.dtypes.index) == ["v", "region", "year"]
     assert read("sales").frame.empty
 

@@ -48,7 +48,8 @@ def workbook_style(node: WriteTable, ctx: Context) -> Style:
         node.file_style(),
         template=template,
         earlier_sheets=tuple(earlier_sheets),
-        run_sheets=tuple(step.sheet for step in steps),
+        run_sheets=tuple(step.sheet for step in steps if not step.append),
+        appended_sheets=tuple(step.sheet for step in steps if step.append),
     )
 
 

@@ -47,7 +47,8 @@ from vgd_kernel.features.tables.formats.widening import StoredColumns, widen_fil
 from vgd_kernel.features.tables.formats.writing import Style, refuse_mixed, write
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.pandas_helpers.strings import spell_cell
-from vgd_kernel.features.tables.steps.table import Table, kind_of
+from vgd_kernel.features.tables.refusal import RefusalError, Remedy
+from vgd_kernel.features.tables.steps.table import Table, counted, kind_of
 
 
 def write_partitions(
@@ -143,29 +144,41 @@ class _Writer:
     def write(self, batches: Iterable[pd.DataFrame]) -> None:
         """Add the rows, or replace partitions with them."""
         style, old = self._style, self._old
-        is_emptied = False
         if self._keeps_others:
             batches = map(self._fit_documents, batches)
         for partition, rows in self._partitions(batches):
             if rows.empty and (self._drafts or (old and self._keeps_others)):
                 continue
-            if is_emptied := bool(rows.empty and old):
-                self.warnings.append(
-                    f"The table has no rows, so all partitions of {self._shown} were removed."
-                )
             target = _free_path(partition, self._suffix, self._drafts, old if style.appends else ())
             self._draft_rows(rows, target)
+        written_partitions = {target.parent for target in self._drafts}
+        others = {path for path in old if path.parent not in written_partitions}
+        if not (self._keeps_others or style.removes_partitions):
+            self._refuse_removal(others)
         self._put_drafts()
         if style.appends:
             return
-        written_partitions = {target.parent for target in self._drafts}
-        others = {path for path in old if path.parent not in written_partitions}
-        if self._keeps_others:
-            old = old - others
-        elif not is_emptied:
-            self.warnings += _removal_warning(self._folder, others)
-        for path in old - self._drafts.keys():
+        for path in (old - others if self._keeps_others else old) - self._drafts.keys():
             self._folder.remove(path)
+
+    def _refuse_removal(self, files: set[Path]) -> None:
+        """Raise `RefusalError` if the files of other partitions have rows."""
+        names = sorted({x.parent.as_posix() for x in files if _may_have_rows(self._folder, x)})
+        if not names:
+            return
+        remedies = [Remedy("Remove them", "remove_partitions=True", {"removePartitions": True})]
+        with contextlib.suppress(TableError):  # then they cannot stay beside the new ones
+            _refuse_other_keys({path.parent for path in self._old}, self._style)
+            _refuse_other_format(self._old, self._style.format)
+            remedies.insert(
+                0, Remedy("Keep them", "keep_partitions=True", {"keepPartitions": True})
+            )
+        raise RefusalError(
+            f"The table has no rows for {counted(len(names), 'partition')} of {self._shown}: "
+            f"{listed(names)}. Their rows would be deleted.",
+            *remedies,
+            field="partitionBy",
+        )
 
     def upsert(self, frame: pd.DataFrame) -> None:
         """Add the rows, and remove the stored ones with their keys from whichever partition.
@@ -317,16 +330,6 @@ def _free_path(folder: Path, suffix: str, new: Collection[Path], kept: Collectio
     """Return the first numbered path in a folder that neither a new nor a kept file has."""
     paths = (folder / f"part-{at}{suffix}" for at in itertools.count())
     return next(path for path in paths if path not in new and path not in kept)
-
-
-def _removal_warning(folder: PartitionFolder, files: set[Path]) -> Iterator[str]:
-    """Yield a warning that names the partitions of some files, unless they had no rows."""
-    names = {x.parent.as_posix() for x in files if _may_have_rows(folder, x)}
-    if names:
-        yield (
-            f"Partitions without new rows were removed: {listed(sorted(names))}. To replace only "
-            'the partitions that you write, turn on "Keep other partitions".'
-        )
 
 
 def _may_have_rows(folder: PartitionFolder, path: Path) -> bool:

@@ -251,10 +251,20 @@ def write_rows(
     return warnings + notes
 
 
+def is_locked_workbook(path: Path) -> bool:
+    """Return whether a file is a compound document, as is a workbook with a password."""
+    if not path.is_file():
+        return False
+    with path.open("rb") as file:
+        return file.read(4) == b"\xd0\xcf\x11\xe0"
+
+
 def refuse_other_sheets(path: str, title: str) -> None:
     """Stop before a workbook is replaced that has more than this sheet."""
+    if is_locked_workbook(Path(path)):
+        raise ValueError(f"{path} has a password or an old format, so its sheets would be deleted")
     if zipfile.is_zipfile(path):
-        with pd.ExcelFile(path) as book:
+        with pd.ExcelFile(path, "openpyxl") as book:
             if book.sheet_names != [title]:
                 raise ValueError(f"{path} has other sheets, which plain pandas would damage")
 

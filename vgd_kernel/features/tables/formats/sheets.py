@@ -21,9 +21,10 @@ import pandas as pd
 
 from vgd_kernel.features.tables.formats.appending import in_order_of
 from vgd_kernel.features.tables.formats.cells import text_of
-from vgd_kernel.features.tables.formats.options import TableError, listed
+from vgd_kernel.features.tables.formats.options import TableError, listed, quoted
 from vgd_kernel.features.tables.formats.script_writing import EXCEL_ROWS, write_workbook
 from vgd_kernel.features.tables.formats.xlsx.notes import Extent, Notes
+from vgd_kernel.features.tables.formats.xlsx.own_sheets import refuse_deletion, sheet_owners
 from vgd_kernel.features.tables.formats.xlsx.package import (
     BOOK,
     DATA,
@@ -43,6 +44,8 @@ from vgd_kernel.features.tables.formats.xlsx.ranges import fit_ranges
 from vgd_kernel.features.tables.formats.xlsx.references import Box
 from vgd_kernel.features.tables.formats.xlsx.stale_results import remove_stale_results
 from vgd_kernel.features.tables.formats.xlsx.templates import TemplateSheet
+from vgd_kernel.features.tables.refusal import RefusalError, Remedy
+from vgd_kernel.features.tables.steps.table import literal
 
 if TYPE_CHECKING:
     from vgd_kernel.features.tables.formats.writing import Style
@@ -66,8 +69,8 @@ def write_sheet(
     exists = old.exists() and old.stat().st_size > 0
     if exists and not zipfile.is_zipfile(old) and (style.sheet or style.appends):
         raise ValueError("it is not an xlsx workbook, or has a password. Choose another file")
-    source, notes, warnings = _start_of(old, style)
-    title = title_for(style.sheet, notes.titles)
+    source, notes = _start_of(old, style)
+    title, warnings = title_for(style.sheet, notes.titles), list[str]()
     if title != style.sheet:
         remark = " (with the final space)" if title.endswith(" ") else ""
         warnings.append(
@@ -88,29 +91,37 @@ def write_sheet(
     return warnings
 
 
-def _start_of(old: Path, style: Style) -> tuple[Path | None, Notes, list[str]]:
-    """Return the workbook to change, if there is one, its notes, and warnings.
+def _start_of(old: Path, style: Style) -> tuple[Path | None, Notes]:
+    """Return the workbook to change, if there is one, and its notes.
 
     A file that has started from the same template is continued, so that several steps can fill it.
+
+    Raises:
+        RefusalError: Starting anew would delete sheets or rows that this run does not write.
     """
-    notes, existing = Notes.of(old), old if zipfile.is_zipfile(old) else None
+    notes, stored = Notes.of(old), [*sheet_owners(old, "path")]
+    existing = old if stored else None
     if not style.template or (existing and style.appends):
-        return existing, notes, []
+        return existing, notes
     template = Path(style.template)
     digest = _template_digest(template)
     if notes.template == digest:
-        return existing, notes, []
-    fresh, warnings = Notes(template=digest), []
+        return existing, notes
     if existing and template.samefile(existing):
-        return template, replace(notes, template=""), []
-    if lost := [
-        x for name, x in notes.titles.items() if name not in (style.sheet, *style.run_sheets)
-    ]:
-        warnings.append(
-            f"The workbook was started anew from {template.name}, so it lacks the rows that were "
-            f"written to {listed(lost)} before. Run the steps that write them again."
-        )
-    return template, fresh, warnings
+        return template, replace(notes, template="")
+    copied = [*sheet_owners(template, "template")]
+
+    def keys(*names: str) -> set[str]:
+        unnamed = copied[0] if len(copied) == 1 else "Sheet1"
+        return {(title_for(name, notes.titles) if name else unnamed).casefold() for name in names}
+
+    own = keys(style.sheet, *style.run_sheets) | ({"sheet1"} if not style.sheet else set())
+    filled = keys(*notes.titles, *style.appended_sheets)
+    new, earlier = ({x.casefold() for x in titles} for titles in (copied, notes.copied))
+    own |= (new - filled) | (earlier - new)
+    lost = [title for title in stored if title.casefold() not in own]
+    refuse_deletion(lost, f"Starting the workbook anew from {template.name}", "template")
+    return template, Notes(template=digest, copied=copied)
 
 
 def _template_digest(template: Path) -> str:
@@ -137,19 +148,17 @@ def _change(
     """Write ``source`` with the table in one of its sheets to ``path``; return warnings."""
     book = Package(source)
     sheets = book.sheets()
-    if not (title or style.appends or style.template) and len(sheets) == 1:
+    if not (title or style.appends or style.template) and [*sheets] == ["Sheet1"]:
         write_workbook(frame, path, "Sheet1", formats=codes)
         notes.template, notes.extents = "", {}
-        if "Sheet1" in sheets:
-            return []
-        text = f"The workbook was replaced, with its sheet {listed([*sheets])}."
-        return [f'{text} Set "Sheet or table" to keep other sheets.']
+        return []
     template = Package(Path(style.template)) if style.template else None
     if template and b"macroEnabled" in template.parts[TYPES]:
         text = "The template has macros, which an .xlsx file cannot hold. Save it as .xlsx."
         raise TableError(text, field="template")
     template_sheets = template.sheets() if template else {}
-    title = _title(title or _title("", [*(template_sheets or sheets)]), [*sheets])
+    title = title or _default_title([*(template_sheets or sheets)], style)
+    title = next((each for each in sheets if each.casefold() == title.casefold()), title)
     warnings, changed = list[str](), list[Box]()
     if title not in sheets:
         position = notes.place(style.sheet, title, style.earlier_sheets, [*sheets])
@@ -211,11 +220,18 @@ def title_for(name: str, titles: dict[str, str]) -> str:
     return titles.get(name) or next(each for each in candidates if each.casefold() not in taken)
 
 
-def _title(requested: str, titles: list[str]) -> str:
-    if not requested and titles[1:] and "Sheet1" not in titles:
-        raise ValueError(f'it has the sheets {listed(titles)}. Set "Sheet or table"')
-    title = requested or ("Sheet1" if titles[1:] else titles[0])
-    return next((each for each in titles if each.casefold() == title.casefold()), title)
+def _default_title(titles: list[str], style: Style) -> str:
+    """Return the sheet of a step that names none. It replaces no sheet that has a name."""
+    if len(titles) == 1 and (style.appends or style.template):
+        return titles[0]
+    if "sheet1" in map(str.casefold, titles):
+        return "Sheet1"
+    labels = {"Sheet1": "Add a sheet"}
+    if len(titles) == 1:
+        labels[titles[0]] = f"Replace the sheet {quoted(titles[0])}"
+    remedies = (Remedy(text, f"sheet={literal(x)}", {"sheet": x}) for x, text in labels.items())
+    text = f"The step names no sheet, and the workbook has {listed(titles)}."
+    raise RefusalError(f"{text} Name the sheet to write.", *remedies, field="sheet")
 
 
 def _grid(path: Path, title: str) -> list[list[str]]:

@@ -75,7 +75,8 @@ class Style:
 
     Attributes:
         earlier_sheets: The sheets of the steps that were added before this one, in any file.
-        run_sheets: The sheets that the steps of this run write to the same file.
+        run_sheets: The sheets that the steps of this run replace in the same file.
+        appended_sheets: The sheets to which they append.
     """
 
     format: Format = ""
@@ -87,6 +88,7 @@ class Style:
     partition_by: tuple[str, ...] = ()
     keeps_partitions: bool = False
     escapes_formulas: bool = True
+    removes_partitions: bool = False
     adds_columns: bool = False  # when appending the records of an API, whose fields come and go
     keys: tuple[str, ...] = ()
     formats: tuple[ColumnFormat, ...] = ()
@@ -94,6 +96,7 @@ class Style:
     template: str = ""
     earlier_sheets: tuple[str, ...] = ()
     run_sheets: tuple[str, ...] = ()
+    appended_sheets: tuple[str, ...] = ()
 
     def of(self, name: str) -> Style:
         """Return the settings with defaults filled in for a file name.

@@ -6,6 +6,7 @@ import asyncio
 import datetime
 import re
 from collections.abc import Mapping, Sequence, Set
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Literal, Self
 
@@ -91,7 +92,8 @@ class Report(BucketNode, PageNode):
 
     A **Workbook** such as `sales.xlsx` is replaced by one with a sheet of all rows for each table,
     and with native bar, line, area, scatter and pie charts. Its path is like **File**. **One sheet
-    per** splits the tables with that column, but a summary only if no other table has it.
+    per** splits the tables with that column, but a summary only if no other table has it. The
+    step fails if the existing workbook has a sheet that this report did not write.
 
     The page is written when every wire has delivered its section (up to 100 sections). If a section
     is still missing after the **Wait** time, the page reports that.
@@ -304,13 +306,22 @@ def _render(
 
 
 def _render_workbook(
-    node: Report, view: dict[str, Any], parts: Sequence[Part], redacts: bool
+    node: Report, view: dict[str, Any], parts: Sequence[Part], redacts: bool, step: str
 ) -> tuple[bytes, list[str]]:
     try:
         from vgd_kernel.features.tables.reports.workbook.book import workbook_of  # optional
     except ImportError as error:
         raise FlowError(f"Cannot create the workbook. {import_failure(error, 'tables')}") from None
-    return workbook_of(node, view, parts, redacts=redacts)
+    return workbook_of(node, view, parts, redacts=redacts, step=step)
+
+
+def _replace_workbook(data: bytes, name: str, old: Path, path: Path) -> list[str]:
+    """Write the replacement for ``old`` to ``path``, unless that deletes the sheets of others."""
+    from vgd_kernel.features.tables.formats.xlsx.own_sheets import refuse_foreign_sheets  # heavy
+
+    refuse_foreign_sheets(old, data, name)
+    path.write_bytes(data)
+    return []
 
 
 def _ends_when_idle(ctx: Context) -> bool:
@@ -427,6 +438,8 @@ class SectionCollector:
                 view, html = await asyncio.to_thread(
                     _render, layout_of(self._node, ctx), parts, warnings, ctx.time()
                 )
+                if self._node.workbook.strip():  # first, since it may refuse to replace a file
+                    msg["workbook"] = await self._write_workbook(view, parts, redacts=has_visitors)
                 location, path = await self._write(PAGE_SUFFIX, html.encode(errors="replace"))
                 if submission:
                     submission.reports[ctx.id] = view
@@ -436,8 +449,6 @@ class SectionCollector:
                     link = {"path": str(path), "name": path.name, "title": view["title"]}
                     ctx.display({REPORT_MIME: link, "text/plain": f"{path.name}"})
                 msg |= {"topic": view["title"], "payload": html, "filename": location}
-                if self._node.workbook.strip():
-                    msg["workbook"] = await self._write_workbook(view, parts, redacts=has_visitors)
                 if self._node.pdf:
                     ctx.status("blue", "ring", "printing")
                     pdf = await asyncio.to_thread(self._publishing.to_pdf, html)
@@ -456,7 +467,9 @@ class SectionCollector:
         ctx = self._ctx
         ctx.status("blue", "ring", "writing the workbook")
         stem, suffix = _split_workbook(expand_path(self._node.workbook, ctx.env, ctx.time()))
-        data, warnings = await asyncio.to_thread(_render_workbook, self._node, view, parts, redacts)
+        data, warnings = await asyncio.to_thread(
+            _render_workbook, self._node, view, parts, redacts, f"{ctx.run_name}/{ctx.id}"
+        )
         for warning in warnings:
             ctx.log(warning, level="warn")
         location, _ = await self._write(suffix, data, stem)
@@ -498,7 +511,10 @@ class SectionCollector:
             for place in places:
                 try:
                     with self._publishing.replacing(place) as path:
-                        path.write_bytes(data)
+                        if place == own and suffix.lower() == _WORKBOOK_SUFFIX:
+                            _replace_workbook(data, own.name, own, path)
+                        else:
+                            path.write_bytes(data)
                 except OSError as error:
                     raise FlowError(f"Could not write {place}: {error.strerror}.") from None
             if (is_remote or has_own_file) and (recorder := recorder_of(self._ctx)):
@@ -509,12 +525,16 @@ class SectionCollector:
 
     def _upload(self, url: str, data: bytes) -> str:
         """Store a file in a bucket, and return its URL for messages. It blocks."""
-        from vgd_kernel.features.tables.formats.buckets import upload_bytes  # heavy
+        from vgd_kernel.features.tables.formats.buckets import upload, upload_bytes  # heavy
         from vgd_kernel.features.tables.formats.sources import without_secrets
 
         options = Options(storage=self._node.storage(), guard=guard_of(self._ctx.service))
         try:
-            upload_bytes(data, url, options)
+            if url.lower().endswith(_WORKBOOK_SUFFIX):
+                store = partial(_replace_workbook, data, without_secrets(url))
+                upload(store, url, options, is_update=True)
+            else:
+                upload_bytes(data, url, options)
         except OSError as error:
             raise FlowError(f"Could not write {without_secrets(url)}: {error}.") from None
         return without_secrets(url)

@@ -78,15 +78,16 @@ class WriteTable(TableFileNode):
     The name may be `s3://bucket/key` (needs the `s3` extra). A file is replaced atomically. In a
     workbook or an SQLite file, only the named **Sheet or table** is replaced, so several nodes can
     write to one file. **Append** adds the rows below the existing ones, matching the columns by
-    name. With **Partition by**, **File** is a folder of Parquet files, whose partitions are all
-    replaced unless you append or **Keep other partitions**. With **Key columns**, a row replaces
+    name. With **Partition by**, **File** is a folder of Parquet files. If it has partitions for
+    which the table has no rows, the step fails, unless you append, **Keep other partitions** or
+    **Remove other partitions**. With **Key columns**, a row replaces
     the stored Parquet row with the same key, in whichever partition, and the other stored rows
     stay. If the rows are the increments of one step with a watermark, **Rows deleted in the
     source** can be removed, or marked in the column `vgd_deleted_at`, as by an upsert of *sql*.
 
     New sheets follow the order in which their steps were added. **Column formats** become Excel's
     number formats. With a **Template**, the workbook starts as a copy of that file, also for the
-    other steps that write it, and replaces any other file of its name unless you append. The rows
+    other steps that write it. The step fails if that would delete a sheet of someone else. The rows
     go below the template's row with their column names, or else to A1, and new rows are formatted
     like its first one. A column that has a formula there and is not in the table is filled down.
     Formulas that depend on the written cells lose their stored results, so that a spreadsheet
@@ -139,6 +140,7 @@ class WriteTable(TableFileNode):
             "append": hint(),
             "partitionBy": hint(widget="columns", empty="none"),
             "keepPartitions": hint(),
+            "removePartitions": hint(),
             "keys": hint(widget="columns", empty="none", when={"format": ["", "parquet"]}),
             "ifDeleted": hint(labels=IF_DELETED_LABELS, when={"format": ["", "parquet"]}),
             "allowMassDeletion": hint(when={"ifDeleted": ["remove", "mark"]}),
@@ -244,6 +246,23 @@ class WriteTable(TableFileNode):
         title="Allow mass deletion",
         description="Otherwise the step fails if over half the rows are gone.",
     )
+    remove_partitions: bool = Field(
+        default=False,
+        alias="removePartitions",
+        title="Remove other partitions",
+        description="Delete the partitions that get no new rows, and all for an empty table.",
+    )
+
+    @checked
+    def _check_removal(self) -> Self:
+        if self.remove_partitions and not self.partition_by:
+            raise ValueError('removePartitions: "Remove other partitions" needs "Partition by".')
+        if self.remove_partitions and (self.keeps_rows or self.keep_partitions):
+            raise ValueError(
+                'removePartitions: "Append", "Key columns" and "Keep other partitions" keep the '
+                'other partitions. Turn them off, or turn off "Remove other partitions".'
+            )
+        return self
 
     @checked
     def _check_deletions(self) -> Self:
@@ -300,6 +319,7 @@ class WriteTable(TableFileNode):
             keys,
             self.keep_partitions,
             self.escape_formulas,
+            removes_partitions=self.remove_partitions,
             keys=tuple(dict.fromkeys(self.key_columns)),
             formats=tuple(row for row in self.formats if row.column),
             date_format=self.date_format,

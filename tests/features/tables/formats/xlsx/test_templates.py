@@ -108,16 +108,17 @@ def test_appended_rows_are_formatted_and_must_have_the_columns():
         written("out.xlsx", {"other": [1]}, sheet="Data", template="t.xlsx", appends=True)
 
 
-def test_a_changed_template_starts_the_workbook_anew_and_names_the_missing_sheets():
+def test_a_changed_template_starts_the_workbook_anew_unless_written_sheets_would_go():
     fill(2, sheet="More")
     fill(2)
     assert workbook().sheetnames == ["Front", "Data", "More"]
     book = workbook("t.xlsx")
-    book["Front"]["C1"] = "new"
+    book["Front"].title = "Cover"
     book.save("t.xlsx")
-    (warning,) = fill(2)
-    assert 'written to "More" before' in warning
-    assert workbook()["Front"]["C1"].value == "new"
+    with pytest.raises(FlowError, match='would delete the sheet "More",'):
+        fill(2)
+    assert fill(2, run_sheets=("More",)) == []
+    assert workbook().sheetnames == ["Cover", "Data"]
 
 
 def plain_template(*rows, table=None):

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 _MAX_COMMENT_BYTES = 65_535
-_PLACES, _TEMPLATE, _EXTENTS = "\0places", "\0template", "\0extents"
+_PLACES, _TEMPLATE, _EXTENTS, _COPIED = "\0places", "\0template", "\0extents", "\0copied"
 """Keys beside the names of the sheets."""
 
 
@@ -42,12 +42,14 @@ class Notes:
             The keys are digests, since that sheet may be meant for another file.
         template: The digest of the template from which the workbook has started.
         extents: The tables in the template's sheets, by their titles in lowercase.
+        copied: The titles of the sheets that came from the template.
     """
 
     titles: dict[str, str] = field(default_factory=dict)
     places: dict[str, str] = field(default_factory=dict)
     template: str = ""
     extents: dict[str, Extent] = field(default_factory=dict)
+    copied: list[str] = field(default_factory=list)
 
     @classmethod
     def of(cls, path: Path) -> Notes:
@@ -57,14 +59,15 @@ class Notes:
                 stored = json.loads(archive.comment)
             places, template = dict(stored.pop(_PLACES, {})), str(stored.pop(_TEMPLATE, ""))
             extents = {sheet: Extent(*each) for sheet, each in stored.pop(_EXTENTS, {}).items()}
+            copied = list(map(str, stored.pop(_COPIED, ())))
             titles = {str(name): str(title) for name, title in stored.items()}
-            return cls(titles, places, template, extents)
+            return cls(titles, places, template, extents, copied)
         except OSError, ValueError, TypeError, AttributeError, zipfile.BadZipFile:
             return cls()
 
     def save(self, path: Path) -> None:
         entries: dict[str, object] = {**self.titles, _PLACES: self.places, _TEMPLATE: self.template}
-        entries[_EXTENTS] = self.extents
+        entries |= {_EXTENTS: self.extents, _COPIED: self.copied}
         if stored := {name: value for name, value in entries.items() if name and value}:
             with zipfile.ZipFile(path, "a") as archive:
                 archive.comment = json.dumps(stored).encode()[:_MAX_COMMENT_BYTES]

@@ -17,6 +17,7 @@ from xlsxwriter.exceptions import FileCreateError
 
 from vgd_kernel.features.tables.formats.script_writing import EXCEL_CHARACTERS, for_excel
 from vgd_kernel.features.tables.formats.write_losses import losses
+from vgd_kernel.features.tables.formats.xlsx.own_sheets import mark_sheets
 from vgd_kernel.features.tables.reports.column_roles import ColumnRoles
 from vgd_kernel.features.tables.reports.excel_formats import number_format
 from vgd_kernel.features.tables.reports.number_texts import NumberStyle
@@ -69,13 +70,14 @@ class _Sheet:
 
 
 def workbook_of(
-    node: Report, view: dict[str, Any], parts: Sequence[Part], *, redacts: bool
+    node: Report, view: dict[str, Any], parts: Sequence[Part], *, redacts: bool, step: str = ""
 ) -> tuple[bytes, list[str]]:
     """Return the file of a report's workbook, and warnings about what it lacks. It blocks.
 
     Args:
         view: The report's page (`layout.view_of`), for its title, introduction and warnings.
         redacts: Whether to hide the secrets that this process knows.
+        step: Identifies the report in later runs, also if its title changes.
 
     Raises:
         FlowError: The tables do not fit Excel's limits, or cannot be split as the node asks.
@@ -86,6 +88,7 @@ def workbook_of(
             book = Workbook(data, {"constant_memory": True, "tmpdir": folder, "use_zip64": True})
             report = _ReportBook(book, node, view, SheetWriter(book, redact if redacts else None))
             report.write(parts)
+            mark_sheets(book, [step, node.heading])
             book.close()
     except (OSError, FileCreateError) as error:
         raise FlowError(f"Could not write the workbook's temporary files: {error}.") from None
