@@ -13,6 +13,7 @@ These modules are beside them:
 
 - `model`: database settings and protocols, and which databases a sandbox policy allows.
 - `service`: opens a database, on its own thread or in a sandbox.
+- `recorded_sql`: the tables of the SQL that a job's recorded pandas code runs itself.
 - `flow_checks`: warnings about writes whose rows do not last.
 """
 

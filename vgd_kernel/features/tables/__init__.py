@@ -38,6 +38,8 @@ FEATURE = Feature(
         "empty_lists",
         "exporting",
         "flow_checks",
+        "formats.options",
+        "formats.sources",
         "http_errors",
         "incremental",
         "inspection.previews",

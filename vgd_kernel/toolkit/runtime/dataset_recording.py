@@ -6,6 +6,7 @@ after each committed write. Only the processes of a run import this module.
 Sandboxed code sends its lines to its parent, and a worker sends the file back.
 """
 
+import glob
 import json
 import logging
 import os
@@ -29,6 +30,7 @@ from vgd_kernel.toolkit.runtime.datasets import (
     Dataset,
     DatasetAccess,
     FileStamp,
+    Listing,
     append_lines,
     newest_files,
     parse_accesses,
@@ -80,7 +82,8 @@ class DatasetLog:
         if access.dataset.name.startswith(self._folders):  # each run would add a dataset
             return
         with self._lock:
-            access = replace(access, dataset=self._bounded(access.step, access.dataset))
+            if (dataset := self._bounded(access.step, access.dataset)) != access.dataset:
+                access = replace(access, dataset=dataset, listing="none")
             self._counts[key := access.key] += 1
             if self._counts[key] <= PROMPT_LINES:
                 self.store(access.to_line())
@@ -144,12 +147,14 @@ class DatasetRecorder:
         *,
         template: str = "",
         files: Paths | None = None,
+        listing: Listing = "similar",
     ) -> None:
-        """Record a finished read. ``files`` lists those of a local folder or pattern."""
+        """Record a finished read. ``files`` lists those of a local path; by default, `files_at`."""
         with self.guarded():
             dataset = self.dataset(location, template)
-            paths = [] if dataset.namespace != "file" else files() if files else [location]
-            self.add(dataset, "read", began_s, rows=rows, files=stamps(paths, read_at_s=began_s))
+            paths = [] if dataset.namespace != "file" else files() if files else files_at(location)
+            versions = stamps(paths, read_at_s=began_s)
+            self.add(dataset, "read", began_s, rows=rows, files=versions, listing=listing)
 
     def wrote(
         self, location: str, mode: str, rows: int | None = None, *, template: str = ""
@@ -190,8 +195,7 @@ class DatasetRecorder:
         except Exception as error:
             logger.debug("A dataset of %s could not be recorded", self.step, exc_info=True)
             reason = f"its datasets could not be recorded ({type(error).__name__})"
-            step = Dataset("other", "", self.step)
-            self.log.add(DatasetAccess(step, "read", self.step, time.time(), unknown=reason))
+            self.log.add(unknown_access(self.step, reason))
 
     def _dataset(self, location: str, template: str = "") -> Dataset:
         if "{" not in (typed := as_typed(template)):
@@ -211,6 +215,22 @@ class DatasetRecorder:
         typed = as_typed(str(value))
         is_secret = typed == str(value) and is_named_secret(variable["name"], typed)
         return variable[0] if is_secret and "://" not in typed else typed
+
+
+def unknown_access(step: str, reason: str) -> DatasetAccess:
+    """Return an access that makes all results of its run unknown."""
+    return DatasetAccess(Dataset("other", "", step), "read", step, time.time(), unknown=reason)
+
+
+def files_at(location: str) -> Iterator[str]:
+    """Yield a local file, or all files in a folder or pattern, except hidden ones.
+
+    A read is recorded and later checked with this list. Only *read table* has its own.
+    """
+    name = absolute_path(location)
+    for path in [name] if os.path.lexists(name) else glob.iglob(name, recursive=True):  # noqa: PTH207 - it is absolute
+        inside = glob.iglob(f"{glob.escape(path)}/**", recursive=True)  # noqa: PTH207
+        yield from [path] if Path(path).is_file() else filter(os.path.isfile, inside)
 
 
 def changes_data(mode: str, rows: int | None) -> bool:

@@ -30,6 +30,13 @@ NEW_ATTEMPT = b'\n"attempt"'
 Kind = Literal["file", "table", "object", "api", "other"]
 Action = Literal["read", "write", "send"]
 
+Listing = Literal["similar", "table", "glob", "names", "none"]
+"""Which new files in a pattern or folder are an input of a read.
+
+They are those with the suffix of one that it has read, those that *read table* would read, all, or
+none. With ``names``, the code only listed a folder, so that changes to its files do not count.
+"""
+
 
 @dataclass(frozen=True, slots=True)
 class Dataset:
@@ -112,6 +119,7 @@ class DatasetAccess:
     files: tuple[FileStamp, ...] = ()
     tables: tuple[Dataset, ...] = ()
     unknown: str = ""
+    listing: Listing = "similar"
 
     @property
     def key(self) -> tuple[str, Action, Dataset]:
@@ -137,6 +145,8 @@ class DatasetAccess:
             return replace(later, files=merged.files, unknown=merged.unknown)
         # a step that empties a table and then fills it can be repeated like one that replaces it
         mode = "replace" if self.mode == "replace" else later.mode
+        if later.mode == "append":
+            mode = {"drop": "replace", "delete": "upsert", "upsert": "upsert"}.get(self.mode, mode)
         return replace(merged, time=later.time, mode=mode, is_changed=True)
 
     def to_line(self) -> bytes:

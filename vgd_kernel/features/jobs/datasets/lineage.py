@@ -60,6 +60,8 @@ class Lineage:
 
     def sources(self, read: DatasetAccess) -> set[str]:
         """Return the datasets whose changes a read can see."""
+        if read.listing == "names":  # the files that it has opened are reads of their own
+            return {str(read.dataset)}
         named = (read.dataset, *read.tables)
         return {*map(str, named), *(name for each in named for name in self._written_in(each))}
 

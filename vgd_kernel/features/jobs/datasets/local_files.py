@@ -1,6 +1,5 @@
 """Compares local files with the versions that runs have read and written. Blocks."""
 
-import glob
 import os
 import stat
 from collections.abc import Iterator, Mapping
@@ -9,8 +8,12 @@ from functools import cache
 from pathlib import Path
 
 from vgd_kernel.features.jobs.datasets.records import GONE, DatedFile
+from vgd_kernel.model.services import DUE_TIME_VARIABLE
+from vgd_kernel.toolkit.runtime.dataset_names import absolute_path
+from vgd_kernel.toolkit.runtime.dataset_recording import files_at
 from vgd_kernel.toolkit.runtime.datasets import MAX_FILES, DatasetAccess, FileStamp
-from vgd_kernel.toolkit.runtime.path_templates import DATE
+from vgd_kernel.toolkit.runtime.path_templates import DATE, expand_dates
+from vgd_kernel.toolkit.security.guard import NO_GUARD
 
 SECOND_NS = 10**9
 
@@ -33,9 +36,10 @@ class LocalFiles:
         times = stamp.mtime_ns, stamp.mtime_ns // SECOND_NS * SECOND_NS
         return current is not None and current.size == stamp.size and current.mtime_ns in times
 
-    def changes(self, read: DatasetAccess) -> dict[str, FileStamp | None]:
-        paths = [stamp.path for stamp in read.files if not self.has_version(stamp)]
-        return {path: self._stamp(path) for path in (*paths, *self._added(read))}
+    def changes(self, read: DatasetAccess, due_time: str) -> dict[str, FileStamp | None]:
+        used = () if read.listing == "names" else read.files
+        paths = [stamp.path for stamp in used if not self.has_version(stamp)]
+        return {path: self._stamp(path) for path in (*paths, *self.added(read, due_time))}
 
     def corrected(self, files: Mapping[str, DatedFile]) -> Iterator[tuple[str, DatedFile]]:
         for path, file in files.items():
@@ -47,19 +51,22 @@ class LocalFiles:
             if not is_same and not self.has_version(FileStamp(path, file.size, file.mtime_ns)):
                 yield path, file
 
-    def _added(self, read: DatasetAccess) -> Iterator[str]:
-        """Yield the files that have joined a pattern or folder. Another date's are no input."""
-        name, known = read.dataset.name, {stamp.path for stamp in read.files}
-        if not known or name in known or read.dataset.kind != "file" or DATE.search(name):
-            return
-        suffixes = {Path(path).suffix for path in known}
-        for path in self._listing(name, is_pattern=read.dataset.is_pattern):
-            if path in known or Path(path).suffix not in suffixes:
-                continue
-            stamp = self._stamp(path)
-            # a long list has only the newest files
-            if stamp and (len(known) < MAX_FILES or stamp.mtime_ns > read.time * SECOND_NS):
-                yield path
+    def added(self, read: DatasetAccess, due_time: str) -> list[str]:
+        name, known = _on_day(read.dataset.name, due_time), {stamp.path for stamp in read.files}
+        if name in known or read.dataset.kind != "file" or read.listing == "none":
+            return []
+        paths = self._listing(name, is_table=read.listing == "table") - known
+        if read.listing == "similar":
+            suffixes = {Path(path).suffix for path in known}
+            paths = {path for path in paths if Path(path).suffix in suffixes}
+        # a long list has only the newest files
+        oldest_ns = read.time * SECOND_NS if len(known) >= MAX_FILES else -1
+        return [x for x in paths if (stamp := self._stamp(x)) and stamp.mtime_ns > oldest_ns]
+
+    def skips(self, read: DatasetAccess, path: str) -> bool:
+        if read.listing != "table" or DATE.search(read.dataset.name) or not self.exists(path):
+            return False
+        return path not in self._listing(read.dataset.name, is_table=True)
 
 
 def with_gone_files(access: DatasetAccess) -> DatasetAccess:
@@ -77,7 +84,19 @@ def _stamp(path: str) -> FileStamp | None:
     return FileStamp(path, status.st_size, status.st_mtime_ns) if is_file else None
 
 
-def _listing(name: str, *, is_pattern: bool) -> list[str]:
-    pattern = name if is_pattern else f"{glob.escape(name)}/**"
-    paths = glob.iglob(pattern, recursive=True)  # noqa: PTH207 - the pattern is absolute
-    return [path.replace(os.sep, "/") for path in paths]
+def _on_day(name: str, due_time: str) -> str:
+    """Return a path for a due time, since another date's files are no input of its run."""
+    return expand_dates(name, {DUE_TIME_VARIABLE: due_time}.get, 0) if due_time else name
+
+
+def _listing(name: str, *, is_table: bool) -> set[str]:
+    """Return the files that a path means, by the function that listed them for the read."""
+    if not is_table:
+        return set(map(absolute_path, files_at(name)))
+    from vgd_kernel.features.tables.formats.options import TableError  # these import slowly
+    from vgd_kernel.features.tables.formats.sources import local_files
+
+    try:
+        return {absolute_path(str(path)) for path in local_files(name, NO_GUARD)}
+    except TableError, OSError:
+        return set()

@@ -91,8 +91,14 @@ class JobStatus:
 class Files(Protocol):
     """The present state of local files."""
 
-    def changes(self, read: DatasetAccess) -> Mapping[str, FileStamp | None]:
+    def changes(self, read: DatasetAccess, due_time: str) -> Mapping[str, FileStamp | None]:
         """Return the files that differ from those of a read by path; None if one is gone."""
+
+    def added(self, read: DatasetAccess, due_time: str) -> list[str]:
+        """Return the files that have joined the pattern or folder of a read."""
+
+    def skips(self, read: DatasetAccess, path: str) -> bool:
+        """Return whether a read leaves out an existing file that its pattern or folder has."""
 
     def corrected(self, files: Mapping[str, DatedFile]) -> Iterator[tuple[str, DatedFile]]:
         """Yield the files that exist in another version."""
@@ -174,6 +180,8 @@ class Staleness:
             for reason in self._write_reasons(name, writer):
                 self._add(name, reason)
             for read, source in self.lineage.inputs(name, writer):
+                if source != str(read.dataset) and self._files.skips(read, source):
+                    continue
                 self.inputs[name].setdefault(source, []).append(writer)
                 for reason in self._input_reasons(writer, read, source):
                     self._add(name, reason)
@@ -245,7 +253,7 @@ class Staleness:
 
     def _has_changed_on_disk(self, writer: Writer, read: DatasetAccess) -> bool:
         """Return whether files have changed in a way that no recorded write explains."""
-        if not (changes := self._files.changes(read)):
+        if not (changes := self._files.changes(read, writer.run.due_time)):
             return False
         explained = {
             stamp.path

@@ -5,8 +5,6 @@ import time
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
-from glob import iglob
 from itertools import combinations
 from pathlib import Path
 from typing import Any, ClassVar, Literal
@@ -204,7 +202,7 @@ class Notebook(Node):
 def _record_inputs(recorder: Any, notebook: str, inputs: Iterable[str]) -> None:
     for name in inputs:
         path = str(Path(notebook).parent / name)
-        recorder.read(path, time.time(), files=partial(iglob, path, recursive=True))
+        recorder.read(path, time.time(), listing="glob")
 
 
 async def lineage_of(ctx: Context, msg: Message) -> list[str]:

@@ -1,6 +1,5 @@
 """``vgd.record_dataset``: adds a dataset that code reads or writes to the current run."""
 
-import glob
 import operator
 import os
 import re
@@ -21,6 +20,7 @@ from vgd_kernel.toolkit.runtime.dataset_recording import (
     PARENT_SINK,
     DatasetLog,
     changes_data,
+    files_at,
     stamps,
 )
 from vgd_kernel.toolkit.runtime.datasets import Action, Dataset, DatasetAccess
@@ -75,7 +75,8 @@ def record_dataset(
         rows,
         written,
         changes_data(written, rows),
-        stamps(_paths(dataset.name)) if is_local else (),
+        stamps(files_at(dataset.name)) if is_local else (),
+        listing="glob",
     )
     log = _log(files or "[]")
     log.add(access)
@@ -92,10 +93,6 @@ def _located(location: str) -> str:
     if "://" in location:
         return location
     return str(Path(getattr(sys, "vgd_folder", ""), os.path.expanduser(location)))  # noqa: PTH111 - never raises
-
-
-def _paths(name: str) -> list[str]:
-    return [name, *glob.iglob(name, recursive=True), *glob.iglob(f"{glob.escape(name)}/*")]  # noqa: PTH207 - it is absolute
 
 
 def _table(database: str, table: str) -> Dataset:

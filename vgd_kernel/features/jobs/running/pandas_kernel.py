@@ -8,48 +8,40 @@ from IPython.core.getipython import get_ipython
 from IPython.display import JSON
 
 from vgd_kernel.features.jobs.running.folder import NOTEBOOK_VARIABLE
+from vgd_kernel.features.jobs.running.pandas_datasets import NotebookDatasets
 from vgd_kernel.features.tables.watching.findings import check_before_dropping
 from vgd_kernel.features.tables.watching.recording.kernel import watch_kernel
-from vgd_kernel.features.tables.watching.steps import FileUse, Recording
+from vgd_kernel.features.tables.watching.steps import Recording
 from vgd_kernel.features.tables.watching.summary import summary_of
-from vgd_kernel.services.run_record import DATASETS_VARIABLE
+from vgd_kernel.services.run_record import APPENDS_VARIABLE, DATASETS_VARIABLE
 from vgd_kernel.settings import whole_environment
-from vgd_kernel.toolkit.runtime.dataset_names import dataset_at
+from vgd_kernel.toolkit.runtime.append_log import AppendLog
 from vgd_kernel.toolkit.runtime.dataset_recording import DatasetLog
-from vgd_kernel.toolkit.runtime.datasets import DatasetAccess, FileStamp
 
 
 @cache
-def start() -> Recording:
-    """Begin to record the cells, and to add the files of each to the run's datasets."""
+def start() -> tuple[Recording, NotebookDatasets]:
+    """Begin to record the steps of the cells, and the datasets that they use."""
+    environment = whole_environment()
+    file = environment.get(APPENDS_VARIABLE)
+    datasets = NotebookDatasets(
+        Path(environment[NOTEBOOK_VARIABLE]).name,
+        DatasetLog.listed_in(environment[DATASETS_VARIABLE]),
+        AppendLog.of_job(Path(file), is_strict=False, is_nested=True) if file else None,
+    )
+    datasets.start()
     recording = watch_kernel(get_ipython())
     check_before_dropping(recording)
-    environment = whole_environment()
-    log = DatasetLog.listed_in(environment[DATASETS_VARIABLE])
-    notebook = Path(environment[NOTEBOOK_VARIABLE]).name
-    logged_cells: set[str] = set()
-
-    def log_files() -> None:
-        for cell, uses in recording.cell_files.items():
-            if cell not in logged_cells:
-                logged_cells.add(cell)
-                for use in uses:
-                    log.add(_access(use, notebook))
-        log.flush()
-
-    recording.on_change.append(log_files)
-    return recording
+    return recording, datasets
 
 
 def report(*, check: bool) -> Any:
-    """Return the summary of the recording in a form that the kernel sends as JSON."""
-    return JSON(summary_of(start(), check=check))
+    """Return the summary of the recording in a form that the kernel sends as JSON.
 
-
-def _access(use: FileUse, notebook: str) -> DatasetAccess:
-    dataset = dataset_at(use.path)
-    files = (FileStamp(dataset.name, *use.stamp),) if use.stamp and Path(use.path).is_file() else ()
-    if not use.is_written:
-        return DatasetAccess(dataset, "read", notebook, use.time_s, files=files)
-    mode = "append" if use.is_appended else "replace"
-    return DatasetAccess(dataset, "write", notebook, use.time_s, mode=mode, files=files)
+    ``check`` is set after the last cell.
+    """
+    recording, datasets = start()
+    if check:
+        datasets.finish()
+    datasets.after_cell()
+    return JSON(summary_of(recording, check=check))

@@ -12,6 +12,8 @@ from typing import Any
 from vgd_kernel.features.jobs.run_history.pandas_steps import PandasHistory
 from vgd_kernel.features.jobs.running.masking import masked
 from vgd_kernel.toolkit.runtime.append_log import add_warning
+from vgd_kernel.toolkit.runtime.dataset_recording import unknown_access
+from vgd_kernel.toolkit.runtime.datasets import DATASETS, append_accesses
 
 _MODULE = "__import__('importlib').import_module('vgd_kernel.features.jobs.running.pandas_kernel')"
 
@@ -66,6 +68,9 @@ class PandasRecording:
         except Exception as error:  # noqa: BLE001 - a recording never fails a run
             self._history = None
             self._warn(str(error) or type(error).__name__)
+            with suppress(OSError):
+                access = unknown_access("pandas", "the recording has failed")
+                append_accesses(self._folder / DATASETS, [access])
 
     def _warn(self, reason: str) -> None:
         reason = " ".join(masked(reason, self._secrets).split()).removesuffix(".")

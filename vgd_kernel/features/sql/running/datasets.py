@@ -5,12 +5,10 @@ exist. A name that the database does not know then is an incoming table or a sys
 """
 
 import asyncio
-import glob
 import os
 import time
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import Any
 
 from vgd_kernel.features.sql.model import Connection, Database, Result, SqlError
 from vgd_kernel.features.sql.running.catalog import Catalog, Relation
@@ -20,7 +18,12 @@ from vgd_kernel.features.sql.writing.incoming import quoted
 from vgd_kernel.model import Message
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.toolkit.runtime.dataset_names import dataset_at
-from vgd_kernel.toolkit.runtime.dataset_recording import DatasetRecorder, changes_data, stamps
+from vgd_kernel.toolkit.runtime.dataset_recording import (
+    DatasetRecorder,
+    changes_data,
+    files_at,
+    stamps,
+)
 from vgd_kernel.toolkit.runtime.datasets import Dataset, FileStamp
 
 Run = Callable[[Sequence[Message]], Awaitable[Sequence[Result | Exception]]]
@@ -67,6 +70,8 @@ class _Plan:
 
 class SqlDatasets:
     """Records the datasets of one running sql node."""
+
+    _in_thread = staticmethod(asyncio.to_thread)
 
     def __init__(
         self,
@@ -127,7 +132,7 @@ class SqlDatasets:
             add(self._catalog.own_dataset, "read", began_s, unknown=plan.unknown)
         for dataset, source in plan.reads.items():
             rows = sum(x.count for x in results) if results and dataset in plan.counted else None
-            files = await _stamps((dataset, *source.tables), began_s)
+            files = await self._stamps((dataset, *source.tables), began_s)
             details = {"tables": source.tables, "unknown": source.unknown, "files": files}
             add(dataset, "read", began_s, rows=rows, **details)
         has_run = results is None or not all(each.is_repeat for each in results)
@@ -137,7 +142,7 @@ class SqlDatasets:
             # CREATE … IF NOT EXISTS runs before every load, and rarely does anything
             is_changed = has_run and mode != "create" and changes_data(mode, changed)
             details = {"tables": source.tables, "unknown": source.unknown}
-            details["files"] = await _stamps([dataset])
+            details["files"] = await self._stamps([dataset])
             add(dataset, "write", ended_s, rows=rows, mode=mode, is_changed=is_changed, **details)
 
     async def _counts(
@@ -171,7 +176,7 @@ class SqlDatasets:
             mode = self._database.if_exists.replace("fail", "replace")
             uses = [TableUse(writes={Name(own, schema): mode})]
         else:
-            uses = await asyncio.to_thread(self._uses, sql)
+            uses = await self._in_thread(self._uses, sql)
         self._temporary.update(*(use.temporary for use in uses))
         plan = _Plan()
         for position, use in enumerate(uses):
@@ -237,14 +242,14 @@ class SqlDatasets:
                     sources, unknown = sources + behind, unknown or reason
             elif self._database.engine == "duckdb":  # it reads a file if there is no such table
                 file = self._file(Name(".".join(filter(None, (name.schema, name.name)))))
-                sources += [_Source(file)] if await _stamps([file]) else []
+                sources += [_Source(file)] if await self._stamps([file]) else []
         return sources, unknown
 
     async def _behind(
         self, view: Relation, outer: frozenset[Relation]
     ) -> tuple[list[_Source], str]:
         """Return what a view reads, and why it may read more."""
-        uses = await asyncio.to_thread(self._uses, view.definition, as_view=True)
+        uses = await self._in_thread(self._uses, view.definition, as_view=True)
         if len(uses) != 1:
             return [], f'the definition of the view "{view.name}" is not visible to this user'
         reason = await self._load(uses[0])
@@ -252,12 +257,17 @@ class SqlDatasets:
         reasons = [reason and f'in the view "{view.name}", {reason}', unknown]
         return sources, next(filter(None, [*reasons, *(each.unknown for each in sources)]), "")
 
+    async def _stamps(
+        self, datasets: Sequence[Dataset], read_at_s: float = 0
+    ) -> tuple[FileStamp, ...]:
+        has_files = any(dataset.namespace == "file" for dataset in datasets)
+        return await self._in_thread(file_stamps, datasets, read_at_s) if has_files else ()
+
     def _file(self, name: Name) -> Dataset:
         path = os.path.expanduser(name.name)  # noqa: PTH111 - never raises
         return dataset_at(path if "://" in path else os.path.join(self._folder, path))  # noqa: PTH118 - it is text
 
 
-async def _stamps(datasets: Iterable[Dataset], read_at_s: float = 0) -> tuple[FileStamp, ...]:
+def file_stamps(datasets: Iterable[Dataset], read_at_s: float = 0) -> tuple[FileStamp, ...]:
     patterns = [dataset.name for dataset in datasets if dataset.namespace == "file"]
-    paths: Any = (path for each in patterns for path in glob.iglob(each, recursive=True))  # noqa: PTH207 - they are absolute
-    return await asyncio.to_thread(stamps, paths, read_at_s) if patterns else ()
+    return stamps((path for each in patterns for path in files_at(each)), read_at_s)

@@ -36,7 +36,7 @@ def record_read(
         rows = reading.frame.shape[0]
         if not _is_database(location):
             files = partial(local_files, location, options.guard)
-            recorder.read(location, began_s, rows, template=template, files=files)
+            recorder.read(location, began_s, rows, template=template, files=files, listing="table")
             return
         table_of = partial(embedded_table, "sqlite", recorder.dataset(location, template).name)
         chosen = "*" if options.sheet == "*" else reading.guesses.get("sheet", options.sheet)

@@ -1,0 +1,434 @@
+"""Records the datasets of a notebook's own code as it runs, in a job with ``record_pandas``.
+
+`sys.monitoring` reports the calls of pandas' readers and writers, also in functions and threads,
+and adds no frame to a traceback or warning. It also reveals the code's own use of a database
+driver. Audit events report the patterns and folders that the code lists, and the files that it
+opens. An access whose dataset cannot be named is recorded as unknown.
+"""
+
+import glob
+import inspect
+import os
+import re
+import sqlite3
+import sys
+import sysconfig
+import threading
+import time
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field, replace
+from pathlib import Path, PurePath
+from types import (
+    CodeType,
+    FrameType,
+)
+from typing import Any
+
+import pandas as pd
+import pandas.io.sql
+
+import vgd_kernel
+from vgd_kernel.feature import parts
+from vgd_kernel.toolkit.runtime.append_log import AppendLog
+from vgd_kernel.toolkit.runtime.dataset_names import absolute_path, dataset_at
+from vgd_kernel.toolkit.runtime.dataset_recording import (
+    DatasetLog,
+    changes_data,
+    files_at,
+    stamps,
+    unknown_access,
+)
+from vgd_kernel.toolkit.runtime.datasets import Dataset, DatasetAccess, Listing
+
+_TOOL = 4
+"""An ID of `sys.monitoring` that is not reserved for debuggers, coverage or profilers."""
+
+_LIBRARIES = (sysconfig.get_path("stdlib"), str(Path(vgd_kernel.__file__).parent), "<frozen")
+_OPENERS = ("pathlib", "os", "codecs", "gzip", "bz2", "lzma", "zipfile", "IPython")
+"""The modules that open or list a path for their caller. IPython wraps ``open``."""
+
+_PATH_PARAMETERS = ("path_or_buf", "path", "excel_writer", "buf")
+_AUDITED = frozenset({"open", "glob.glob/2", "pathlib.Path.glob", "os.listdir", "os.scandir"})
+_WITHOUT_DATA = ("connect", "close", "cursor", "commit", "rollback", "enter", "exit")
+_TRANSACTION = re.compile(r"(?i)\s*(begin|start|commit|end|rollback|pragma)\b")
+_SQL_VALUE = re.compile(r"[xX]?'(?:[^']|'')*'|-?\b\d[\d.e+-]*|\bNULL\b")
+
+
+@dataclass(slots=True)
+class _Call:
+    """The call of pandas that a thread is in, with the writes that count once it returns."""
+
+    frame: FrameType
+    writes: list[DatasetAccess] = field(default_factory=list)
+    withdrawals: list[Callable[[], None]] = field(default_factory=list)
+
+
+type _Hook = Callable[[_Call, CodeType, Any], None]
+
+
+class _Thread(threading.local):
+    call: _Call | None = None
+    is_recording = False
+    traced: tuple[sqlite3.Connection, dict[str, str]] | None = None
+    planned: tuple[DatasetAccess, ...] = ()
+
+
+class NotebookDatasets:
+    """Observes this process until it exits."""
+
+    def __init__(self, step: str, log: DatasetLog, appends: AppendLog | None) -> None:
+        self._step, self._log, self._appends = step, log, appends
+        self._thread = _Thread()
+        self._hooks = _pandas_hooks(self._read_file, self._write_file, self._use_table)
+        self._hears_sqlalchemy = False
+        self._statements: dict[tuple[object, str], list[DatasetAccess]] = {}
+        self._emptied: set[Dataset] = set()
+        self._patterns: set[str] = set()
+        self._folders: dict[str, set[str]] = {}
+        self._opened: dict[str, DatasetAccess] = {}
+        self._read_paths: set[str] = set()
+        self._written: dict[str, DatasetAccess | None] = {}
+
+    def start(self) -> None:
+        monitoring, events = sys.monitoring, sys.monitoring.events
+        monitoring.use_tool_id(_TOOL, "vgd datasets")
+        monitoring.register_callback(_TOOL, events.PY_START, self._on_start)
+        monitoring.register_callback(_TOOL, events.PY_RETURN, self._on_return)
+        monitoring.register_callback(_TOOL, events.PY_UNWIND, self._on_unwind)
+        monitoring.register_callback(_TOOL, events.CALL, self._on_call)
+        monitoring.register_callback(_TOOL, events.C_RETURN, self._on_driver_end)
+        monitoring.register_callback(_TOOL, events.C_RAISE, self._on_driver_end)
+        monitoring.set_events(_TOOL, events.CALL | events.PY_UNWIND)
+        for code in self._hooks:
+            monitoring.set_local_events(_TOOL, code, events.PY_START | events.PY_RETURN)
+        sys.addaudithook(self._on_audit)
+
+    def after_cell(self) -> None:
+        """Stamp the files that were still open when pandas had written them."""
+        for path, write in list(self._written.items()):
+            if write and (files := stamps(files_at(path))) != write.files:
+                self._written[path] = write = replace(write, files=files)
+                self._log.add(replace(write, rows=None, is_changed=False))
+        self._log.flush()
+
+    def finish(self) -> None:
+        """Record what only the whole run reveals: which opened files and folders are inputs."""
+        with self._guarded():
+            for path in self._opened.keys() - self._written.keys():
+                self._add_read(self._opened[path])
+            for folder, names in list(self._folders.items()):
+                for pattern in self._patterns_in(folder, names):
+                    known = (
+                        path
+                        for path in files_at(pattern)
+                        if path in self._written or Path(path).relative_to(folder).parts[0] in names
+                    )
+                    access = self._file_read(pattern, "names")
+                    self._log.add(replace(access, files=stamps(known)))
+        self.after_cell()
+
+    def _patterns_in(self, folder: str, names: set[str]) -> set[str]:
+        """Return patterns for the kinds of files that were read in a listed folder."""
+        inside = (Path(path) for path in self._read_paths if Path(path).is_relative_to(folder))
+        patterns = {"*/" * (len(x.relative_to(folder).parts) - 1) + f"*{x.suffix}" for x in inside}
+        if not patterns and not any(Path(folder, name).is_file() for name in names):
+            patterns = {"*.*"}
+        return {str(Path(glob.escape(folder), pattern)) for pattern in patterns}
+
+    @contextmanager
+    def _guarded(self) -> Iterator[None]:
+        """Keep a fault from failing the run, and the recorder from observing itself."""
+        self._thread.is_recording = True
+        try:
+            yield
+        except Exception as error:  # noqa: BLE001 - it is reported as an unknown access
+            self._add_unknown(f"an access could not be named ({type(error).__name__})")
+        finally:
+            self._thread.is_recording = False
+
+    def _add_unknown(self, reason: str) -> None:
+        self._log.add(unknown_access(self._step, reason))
+
+    def _file_read(self, location: str, listing: Listing = "glob") -> DatasetAccess:
+        dataset, began_s = dataset_at(location), time.time()
+        files = stamps(files_at(dataset.name)) if dataset.namespace == "file" else ()
+        return DatasetAccess(dataset, "read", self._step, began_s, files=files, listing=listing)
+
+    def _add_read(self, access: DatasetAccess) -> None:
+        if access.dataset.namespace == "file":
+            self._read_paths.add(path := access.dataset.name)
+            if any(map(PurePath(path).full_match, list(self._patterns))):
+                return  # the pattern stands for its files
+        self._log.add(access)
+
+    def _begin_write(self, write: DatasetAccess) -> list[Callable[[], None]]:
+        """Note an append before it begins, so that a killed run has it; return its withdrawal."""
+        is_added = write.mode == "append" and write.is_changed
+        if self._appends is None or not is_added or write.dataset in self._emptied:
+            return []
+        target = PurePath(write.dataset.name).name
+        is_doubled = self._appends.is_incomplete or self._appends.has_appended(self._step, target)
+        begin = self._appends.begin_append
+        return [begin(self._step, target, is_guarded=False, is_doubled=is_doubled)]
+
+    def _add_write(self, write: DatasetAccess) -> None:
+        if write.mode in ("replace", "delete", "drop"):
+            self._emptied.add(write.dataset)
+        if write.dataset.namespace == "file":
+            write = replace(write, files=stamps(files_at(write.dataset.name)))
+            self._written[write.dataset.name] = write
+        self._log.add(replace(write, time=time.time()))
+
+    # -- pandas --------------------------------------------------------------------------------
+
+    def _on_start(self, code: CodeType, _: int) -> None:
+        frame, thread = sys._getframe(1), self._thread
+        if thread.is_recording or _module(_caller(frame, "pandas")) == "vgd_kernel":
+            return  # a flow records its own datasets
+        hook = self._hooks[code]
+        if thread.call is None:
+            thread.call = _Call(frame)
+        elif hook != self._use_table:  # read_excel makes an ExcelFile, for example
+            return
+        if hook is not None:
+            with self._guarded():
+                hook(thread.call, code, frame.f_locals)
+
+    def _on_return(self, *_: object) -> None:
+        call = self._thread.call
+        if call is not None and call.frame is sys._getframe(1):
+            self._thread.call = None
+            with self._guarded():
+                for write in call.writes:
+                    if not call.withdrawals:
+                        self._begin_write(write)
+                    self._add_write(write)
+
+    def _on_unwind(self, code: CodeType, _: int, error: BaseException) -> None:
+        call = self._thread.call
+        if call is not None and call.frame is sys._getframe(1):
+            self._thread.call = None
+            with self._guarded():
+                # an interrupt may come after the commit
+                for withdraw in call.withdrawals if isinstance(error, Exception) else ():
+                    withdraw()
+
+    def _read_file(self, _: _Call, code: CodeType, arguments: Any) -> None:
+        source = arguments[code.co_varnames[code.co_varnames[0] == "self"]]
+        if isinstance(source, pd.ExcelFile):  # it was recorded when it was opened
+            return
+        if code.co_name != "read_clipboard" and (location := _location(source)):
+            self._add_read(self._file_read(location))
+        else:
+            self._add_unknown(f"{code.co_qualname} reads something that is not a path or URL")
+
+    def _write_file(self, call: _Call, code: CodeType, arguments: Any) -> None:
+        target = arguments[code.co_varnames[1]]
+        if not (location := _location(target)):  # it returns or prints text
+            return
+        mode = getattr(target, "mode", None) or arguments.get("mode")
+        # in HDF, the mode "a" only keeps the file's other tables
+        adds = arguments.get("append", isinstance(mode, str) and mode.startswith("a"))
+        mode = "append" if adds or arguments.get("partition_cols") else "replace"
+        rows = len(arguments["self"]) if isinstance(arguments["self"], pd.DataFrame) else None
+        write = DatasetAccess(
+            dataset_at(location), "write", self._step, 0, rows, mode, changes_data(mode, rows)
+        )
+        call.writes.append(write)
+        call.withdrawals += self._begin_write(write)
+
+    def _use_table(self, call: _Call, code: CodeType, arguments: Any) -> None:
+        """Record a call of a method of pandas' class for a kind of connection."""
+        connection, schema = arguments["self"].con, arguments.get("schema") or ""
+        if code.co_name == "read_query":
+            sql = arguments["sql"]
+            if not isinstance(sql, str):
+                options = {"render_postcompile": True} if not hasattr(sql, "text") else {}
+                sql = str(sql.compile(connection, compile_kwargs=options))
+            self._add_statement(self._analyzed(connection, sql))
+        elif code.co_name == "read_table":
+            schema = schema or getattr(getattr(arguments["self"], "meta", None), "schema", "") or ""
+            self._add_statement(self._analyzed(connection, table=(schema, arguments["table_name"])))
+        else:
+            mode = "append" if arguments["if_exists"] == "append" else "replace"
+            rows, table = len(arguments["frame"]), (schema, arguments["name"])
+            for access in self._analyzed(connection, table=table, mode=mode):
+                if access.action == "read":
+                    self._log.add(access)
+                    continue
+                call.writes.append(replace(access, rows=rows, is_changed=changes_data(mode, rows)))
+                if not callable(arguments["method"]):  # that may turn it into an upsert
+                    call.withdrawals += self._begin_write(call.writes[-1])
+
+    # -- SQL -----------------------------------------------------------------------------------
+
+    def _analyzed(self, connection: Any, sql: str = "", **table: Any) -> list[DatasetAccess]:
+        """Return the accesses of SQL on the connection of a driver or of SQLAlchemy."""
+        url = ""
+        if _package(type(connection).__module__) == "sqlalchemy":
+            url = connection.engine.url.render_as_string(hide_password=False)
+            connection = connection.connection.dbapi_connection
+        # a loop may insert a million rows one by one
+        key = connection, _SQL_VALUE.sub("0", sql) if sql[:6].lower() == "insert" else ""
+        if (accesses := self._statements.get(key)) is None:
+            [analyzer] = parts("recorded_sql")
+            accesses = analyzer.accesses(connection, url, sql, **table)
+            self._statements = {key: accesses} if key[1] else {}
+        return [replace(each, step=self._step, time=time.time()) for each in accesses]
+
+    def _add_statement(self, accesses: Iterable[DatasetAccess]) -> None:
+        for access in accesses:
+            if access.action == "read":
+                self._log.add(access)
+                continue
+            if call := self._thread.call:  # the ``method`` of to_sql says how it writes
+                appends = (x for x in call.writes if x.mode == "append")
+                same = [x for x in appends if x.dataset == access.dataset]
+                call.writes = [x for x in call.writes if x not in same]
+            self._begin_write(access)
+            self._add_write(access)
+
+    def _on_call(self, code: CodeType, _: int, function: Any, first: Any) -> object:
+        """Look for a driver's functions. Any other call is seen only once at each place."""
+        if not _is_own(code):
+            return sys.monitoring.DISABLE
+        if not self._hears_sqlalchemy and hasattr(sys.modules.get("sqlalchemy"), "Engine"):
+            self._hears_sqlalchemy, sqlalchemy = True, sys.modules["sqlalchemy"]
+            sqlalchemy.event.listen(sqlalchemy.Engine, "before_cursor_execute", self._before_sql)
+            sqlalchemy.event.listen(sqlalchemy.Engine, "after_cursor_execute", self._after_sql)
+        # an attribute of another object could run the user's code
+        is_routine = type(function).__module__ in ("builtins", "nanobind")
+        name = (
+            getattr(function, "__name__", "") if is_routine and type(function) is not type else ""
+        )
+        if not name or name.strip("_") in _WITHOUT_DATA:
+            return sys.monitoring.DISABLE
+        owner = getattr(function, "__self__", first)
+        if isinstance(owner, sqlite3.Connection | sqlite3.Cursor):
+            if name.startswith("execute") and not inspect.isfunction(function):
+                connection = owner.connection if isinstance(owner, sqlite3.Cursor) else owner
+                self._trace(connection)
+                return None
+            return sys.monitoring.DISABLE
+        driver = _package(getattr(function, "__module__", None) or type(owner).__module__)
+        is_driver = "paramstyle" in getattr(sys.modules.get(driver), "__dict__", ())  # PEP 249
+        if is_driver and driver != "sqlite3":
+            self._add_unknown(f"it uses {driver} directly, so its tables are not known")
+        return sys.monitoring.DISABLE
+
+    def _trace(self, connection: sqlite3.Connection) -> None:
+        """Have SQLite report the statements of a call, whose arguments monitoring does not show."""
+        statements: dict[str, str] = {}
+
+        def note(sql: str) -> None:
+            statements.setdefault(_SQL_VALUE.sub("0", sql), sql)
+
+        with suppress(sqlite3.ProgrammingError):  # it is closed, which the call itself reports
+            connection.set_trace_callback(note)
+            self._thread.traced = connection, statements
+
+    def _on_driver_end(self, code: CodeType, _: int, function: Any, first: Any) -> None:
+        if (traced := self._thread.traced) is None or not _is_own(code):
+            return
+        self._thread.traced, (connection, statements) = None, traced
+        with self._guarded():
+            connection.set_trace_callback(None)
+            for sql in (each for each in statements.values() if not _TRANSACTION.match(each)):
+                self._add_statement(self._analyzed(connection, sql))
+
+    def _before_sql(self, connection: Any, _: object, sql: str, *__: object) -> None:
+        """Analyze a statement of SQLAlchemy before its result occupies the connection."""
+        self._thread.planned, frame = (), sys._getframe(1)
+        while frame.f_back and _module(frame) == "sqlalchemy":
+            if frame.f_globals["__name__"].startswith("sqlalchemy.dialects"):  # it reflects
+                return
+            frame = frame.f_back
+        if _module(frame) not in ("pandas", "vgd_kernel") and not _TRANSACTION.match(sql):
+            with self._guarded():
+                self._thread.planned = tuple(self._analyzed(connection, sql))
+
+    def _after_sql(self, *_: object) -> None:
+        with self._guarded():
+            self._add_statement(self._thread.planned)
+
+    # -- files ---------------------------------------------------------------------------------
+
+    def _on_audit(self, event: str, args: tuple[Any, ...]) -> None:
+        if event not in _AUDITED or self._thread.is_recording:
+            return
+        through = (*_OPENERS, "glob") if event == "glob.glob/2" else _OPENERS
+        caller = _caller(sys._getframe().f_back, *through)
+        if caller is None or isinstance(args[0], int) or not _is_own(caller.f_code):
+            return
+        with self._guarded():
+            name = os.fsdecode(args[0] or ".")
+            if event == "glob.glob/2":
+                self._add_pattern(os.fsdecode(args[2] or "."), name)
+            elif event == "pathlib.Path.glob":
+                self._add_pattern(name, str(args[1]))
+            elif event != "open":
+                self._add_folder(name)
+            elif args[2] & (os.O_WRONLY | os.O_RDWR):
+                self._written.setdefault(absolute_path(name), None)
+            elif (path := absolute_path(name)) not in self._opened and Path(path).is_file():
+                self._opened[path] = self._file_read(path)
+
+    def _add_pattern(self, base: str, pattern: str) -> None:
+        full = Path(absolute_path(str(Path(glob.escape(os.path.realpath(base)), pattern))))
+        if full.name == "*" and not glob.has_magic(str(full.parent)):
+            self._add_folder(str(full.parent))
+        else:
+            self._patterns.add(str(full))
+            self._log.add(self._file_read(str(full)))
+
+    def _add_folder(self, folder: str) -> None:
+        if (path := Path(os.path.realpath(folder))).is_dir():
+            self._folders.setdefault(str(path), {each.name for each in path.iterdir()})
+
+
+def _pandas_hooks(read: _Hook, write: _Hook, use_table: _Hook) -> dict[CodeType, _Hook | None]:
+    """Return the code of pandas' readers and writers, each with what records its arguments."""
+
+    def codes(owner: object, prefix: str) -> list[CodeType]:
+        members = (getattr(owner, name) for name in dir(owner) if name.startswith(prefix))
+        return [inspect.unwrap(each).__code__ for each in members if inspect.isfunction(each)]
+
+    sql = pandas.io.sql
+    hooks: dict[CodeType, _Hook | None] = {pd.ExcelFile.__init__.__code__: read}
+    hooks |= {code: read for code in codes(pd, "read_") if "sql" not in code.co_name}
+    for code in (*codes(pd.DataFrame, "to_"), *codes(pd.Series, "to_")):
+        if code.co_varnames[1:2] and code.co_varnames[1] in _PATH_PARAMETERS:
+            hooks[code] = write
+    for kind in sql.PandasSQL.__subclasses__():
+        hooks |= dict.fromkeys((*codes(kind, "read_"), *codes(kind, "to_sql")), use_table)
+    return hooks | dict.fromkeys(codes(sql, "to_sql"))  # it returns after the commit
+
+
+def _location(value: Any) -> str:
+    """Return the path or URL of a reader's or writer's argument; empty for text and buffers."""
+    if isinstance(value, str | os.PathLike):
+        text = os.fsdecode(value)
+        return "" if "\n" in text else text
+    name = getattr(value, "name", None)  # of an open file
+    return os.fsdecode(name) if isinstance(name, str | Path) and Path(name).is_file() else ""
+
+
+def _is_own(code: CodeType) -> bool:
+    """Return whether code is the user's, in a cell or a local module."""
+    return not (code.co_filename.startswith(_LIBRARIES) or "-packages" in code.co_filename)
+
+
+def _caller(frame: FrameType | None, *packages: str) -> FrameType | None:
+    """Return the first frame from this one outward that is in none of some packages."""
+    while frame is not None and _module(frame) in packages:
+        frame = frame.f_back
+    return frame
+
+
+def _module(frame: FrameType | None) -> str:
+    return _package(str(frame.f_globals.get("__name__"))) if frame else ""
+
+
+def _package(module: str) -> str:
+    return module.partition(".")[0].lstrip("_")
