@@ -1,18 +1,18 @@
-"""A sum warns if it is 0 only because a join has left a column from both its tables empty."""
+"""A sum fails if it is 0 only because a join has left a column from both its tables empty."""
 
 from pathlib import Path
 
 import pandas as pd
 import pytest
 
-from vgd_kernel import Flow, col
+from vgd_kernel import Flow, col, rule
+from vgd_kernel.model.errors import FlowError, RunFailedError
 
 pytestmark = pytest.mark.usefixtures("in_empty_folder")
 
 SOLD = "quarter,shop,sold\n1,east,50\n1,west,60\n2,east,70\n2,west,\n3,east,90\n3,west,100\n"
 BUDGET = "quarter,shop,budget\n1,east,75\n1,west,35\n2,east,75\n2,west,75\n"
 GAP = col("sold") - col("budget")
-ADVICE = "Check the keys and tables of that join, or give the empty cells a value with fill_null."
 
 
 def join(how="left", budget=BUDGET, **options):
@@ -24,11 +24,11 @@ def join(how="left", budget=BUDGET, **options):
     return first.join_tables(second, on=["quarter", "shop"], how=how, **options)
 
 
-def warnings_of(step):
+def errors_of(step):
     with step.flow.run() as run:
         assert run.wait(120)
         records = [record for record in run.logs() if record.level in ("warn", "error")]
-        assert all(record.node == step.id for record in records)
+        assert all((record.node, record.level) == (step.id, "error") for record in records)
         return [record.text for record in records]
 
 
@@ -45,7 +45,7 @@ def by_quarter(table, values=None):
     return table.group_rows("quarter", total=(col("gap") if values is None else values).sum())
 
 
-WARNING = {
+REFUSED = {
     "group": lambda x: by_quarter(with_gap(x)),
     "formula": lambda x: by_quarter(x, GAP),
     "formula of sums": lambda x: x.group_rows("quarter", total=GAP.sum() + 1),
@@ -77,6 +77,7 @@ WARNING = {
 SILENT = {
     "filled": lambda x: by_quarter(x, GAP.fill_null(0)),
     "filled first": lambda x: by_quarter(with_gap(x.add_column(budget=col("budget").fill_null(0)))),
+    "remedy": lambda x: by_quarter(with_gap(x).clean_table(rule.fill("gap", 0))),
     "second table": lambda x: by_quarter(x, col("budget")),
     "formula of the second table": lambda x: by_quarter(x, col("budget") * 2),
     "chosen by the first table": lambda x: by_quarter(x, col("budget").filter(col("sold") > 0)),
@@ -92,16 +93,16 @@ SILENT = {
 }
 
 
-@pytest.mark.parametrize("name", WARNING)
-def test_a_sum_that_is_zero_for_want_of_a_match_warns(name):
-    (warning,) = warnings_of(WARNING[name](join()))
+@pytest.mark.parametrize("name", REFUSED)
+def test_a_sum_that_is_zero_for_want_of_a_match_fails(name):
+    (error,) = errors_of(REFUSED[name](join()))
 
-    assert 'only because rows have no match in "join on quarter"' in warning
+    assert 'only because rows have no match in "join on quarter"' in error
 
 
 @pytest.mark.parametrize("name", SILENT)
-def test_other_sums_do_not_warn(name):
-    assert warnings_of(SILENT[name](join())) == []
+def test_other_sums_succeed(name):
+    assert errors_of(SILENT[name](join())) == []
 
 
 @pytest.mark.integration
@@ -109,50 +110,58 @@ def test_other_sums_do_not_warn(name):
 @pytest.mark.parametrize(
     "name", ["group", "formula of sums", "pivot", "over", "steps between", "lookup between"]
 )
-def test_large_files_warn_too(name, is_streamed):
-    (warning,) = warnings_of(WARNING[name](join()))
+def test_large_files_fail_too(name, is_streamed):
+    (error,) = errors_of(REFUSED[name](join()))
 
-    assert 'only because rows have no match in "join on quarter"' in warning
+    assert 'only because rows have no match in "join on quarter"' in error
 
 
 @pytest.mark.integration
 @pytest.mark.parametrize("is_streamed", [True], indirect=True)
 @pytest.mark.parametrize("name", ["filled", "second table", "empty for another reason"])
-def test_large_files_give_no_false_warning(name, is_streamed):
-    assert warnings_of(SILENT[name](join())) == []
+def test_large_files_give_no_false_refusal(name, is_streamed):
+    assert errors_of(SILENT[name](join())) == []
 
 
 @pytest.mark.parametrize("how", ["left", "right", "outer"])
-def test_the_warning_names_the_join_and_counts_only_the_groups_without_a_match(how):
-    pivot = WARNING["pivot"](join(how, name="budgets"))
+def test_the_error_names_the_join_and_counts_only_the_groups_without_a_match(how):
+    pivot = REFUSED["pivot"](join(how, name="budgets"))
 
-    assert warnings_of(pivot) == [
-        f'The sum of "gap" is 0 in 2 groups only because rows have no match in "budgets". {ADVICE}'
-    ]
+    (error,) = errors_of(pivot)
+
+    assert 'The sum of "gap" is 0 in 2 groups only because rows have no match in "budgets"' in error
+    assert 'add clean_table(rule.fill("gap", 0)) before this step' in error
 
 
 def test_a_match_with_an_empty_cell_is_not_blamed_on_the_join():
     budget = "quarter,shop,budget\n1,east,\n1,west,\n2,east,75\n3,east,5\n"
 
-    assert warnings_of(by_quarter(join(budget=budget), GAP)) == []
+    assert errors_of(by_quarter(join(budget=budget), GAP)) == []
 
 
-def test_the_warning_reaches_the_report_and_nothing_else_travels():
-    gaps = with_gap(join())
-    gaps.write_table("gaps.parquet")
-    by_quarter(gaps).report("Gaps")
+@pytest.mark.parametrize(
+    "is_streamed", [False, pytest.param(True, marks=pytest.mark.integration)], indirect=True
+)
+@pytest.mark.parametrize("name", ["group", "over"])
+def test_nothing_is_written_from_such_a_sum(name, is_streamed):
+    totals = REFUSED[name](join())
+    totals.write_table("totals.csv")
 
-    gaps.flow.run(wait=True).stop()
+    with pytest.raises(RunFailedError, match="only because rows have no match"):
+        totals.flow.run(wait=True)
 
-    assert "only because rows have no match" in Path("gaps.report.html").read_text()
+    assert not Path("totals.csv").exists()
+
+
+def test_the_record_of_the_gaps_stays_out_of_files():
+    with_gap(join()).write_table("gaps.parquet").flow.run(wait=True).stop()
+
     assert pd.read_parquet("gaps.parquet").attrs == {}
 
 
-def test_a_step_that_is_added_after_a_run_warns_too():
+def test_a_step_that_is_added_after_a_run_fails_too():
     gaps = with_gap(join())
     gaps.output()
 
-    totals = by_quarter(gaps)
-    totals.add_column(twice=col("total") * 2).report("Gaps").output()
-
-    assert "only because rows have no match" in Path("gaps.report.html").read_text()
+    with pytest.raises(FlowError, match="only because rows have no match"):
+        by_quarter(gaps).output()

@@ -23,7 +23,6 @@ from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.features.tables.steps.file_rows import input_jumps, numbered_by
 from vgd_kernel.features.tables.steps.frames import names, to_frame
 from vgd_kernel.features.tables.steps.gap_notes import Gaps, received_gaps
-from vgd_kernel.features.tables.steps.step import add_warnings
 from vgd_kernel.features.tables.steps.table import OUTPUT_COLOR, PandasCode, Table
 from vgd_kernel.features.tables.steps.text_order import label_order_form
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Phrase, Receive, text_field
@@ -217,10 +216,10 @@ class Plot(Node):
         is_number = isinstance(value, (int, float))
         return {[*names(self.yColumns), "value"][0]: value} if is_number else value
 
-    def _sum_warnings(self, table: Any, chart: Chart, gaps: Gaps) -> list[str]:
-        from vgd_kernel.features.tables.steps.join_gaps import warnings_of_sums  # imports pandas
+    def _check_sums(self, table: Any, chart: Chart, gaps: Gaps) -> None:
+        from vgd_kernel.features.tables.steps.join_gaps import check_column_sums  # imports pandas
 
-        return warnings_of_sums(table, gaps, *sums_of(table, chart))
+        check_column_sums(table, gaps, *sums_of(table, chart))
 
     def start(self, ctx: Context) -> Receive:
         """Bind the property; rows of a window are state and survive a restart."""
@@ -263,10 +262,8 @@ class Plot(Node):
                     reuse_of(ctx, self), draw, inputs=(value, jumps, key, settings.title)
                 )
             if count and value is msg.get("payload") and (gaps := received_gaps(ctx, msg)):
-                warnings = await asyncio.to_thread(self._sum_warnings, value, settings, gaps)
-                for warning in warnings:
-                    ctx.log(warning, level="warn")
-                add_warnings(msg, warnings)
+                with numbered_by(jumps):
+                    await asyncio.to_thread(self._check_sums, value, settings, gaps)
             return show(msg, figure, count)
 
         return of_stream if self.window else ctx.parallel(of_table, at_once=1)

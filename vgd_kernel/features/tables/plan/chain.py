@@ -24,10 +24,10 @@ from vgd_kernel.features.tables.plan import sinks
 from vgd_kernel.features.tables.plan.cluster.tasks import ClusterError
 from vgd_kernel.features.tables.plan.group_table import GroupTable, table_of
 from vgd_kernel.features.tables.plan.join_gaps import (
+    check_sums,
     gaps_for_step,
     has_gaps,
     outline_of,
-    warn_of_sums,
 )
 from vgd_kernel.features.tables.plan.lowering import NotLowered
 from vgd_kernel.features.tables.plan.lowering.query import hidden
@@ -222,7 +222,7 @@ class Link:
             for source in table.sources():
                 source.keep_files(work)
             table.verify(work)
-            warn_of_sums(table, work)
+            check_sums(table, work)
 
         task = asyncio.create_task(_in_thread(self._ctx, self._settings, settle, is_quiet=True))
         try:
@@ -259,9 +259,9 @@ class Link:
                 table.spooled(work, lambda x: x.drop(hidden())) as result,
             ):
                 if result is not None:
+                    check_sums(table, work)
                     written = sinks.stream(result, path, style, publishing, work, guard)
                     table.count(written[0])
-                    warn_of_sums(table, work)
                     return written
             return None
 
@@ -308,7 +308,7 @@ class Link:
     def _evaluate(self, table: LazyTable, work: Work) -> pd.DataFrame:
         def evaluate() -> pd.DataFrame:
             frame = table.evaluate(work)
-            warn_of_sums(table, work, frame)
+            check_sums(table, work, frame)
             return frame
 
         return self._reused(table, evaluate)

@@ -1,4 +1,4 @@
-"""Gives deferred tables the warnings of `steps.join_gaps`.
+"""Gives deferred tables the refusals of `steps.join_gaps`.
 
 A query only says whether a join has unmatched rows, and the steps' code whether a sum may be 0
 because of them. If both hold, pandas repeats the steps from the join on, provided that they fit.
@@ -6,7 +6,6 @@ because of them. If both hold, pandas repeats the steps from the join on, provid
 
 import contextlib
 from collections.abc import Sequence
-from dataclasses import replace
 from typing import Any
 from weakref import WeakKeyDictionary
 
@@ -15,7 +14,8 @@ import pandas as pd
 from vgd_kernel.features.tables.nodes.group_rows import GroupRows
 from vgd_kernel.features.tables.nodes.join_tables import JoinTables
 from vgd_kernel.features.tables.plan.query_resources import Work
-from vgd_kernel.features.tables.plan.table import LazyTable, StepTable
+from vgd_kernel.features.tables.plan.table import LazyTable, StepTable, TableFailedError
+from vgd_kernel.features.tables.refusal import RefusalError
 from vgd_kernel.features.tables.steps.frames import to_table
 from vgd_kernel.features.tables.steps.gap_notes import Gaps, named
 from vgd_kernel.features.tables.steps.join_gaps import Followed, follow, gaps_of_join
@@ -45,26 +45,31 @@ def outline_of(table: StepTable) -> Gaps:
 def gaps_for_step(
     step: TableStep, values: Sequence[Any], known: Sequence[Gaps], work: Work
 ) -> list[Gaps]:
-    """Return the gaps in the inputs of a step that runs in memory; exactly, if it may warn."""
+    """Return the gaps in the inputs of a step that runs in memory; exactly, if it may fail."""
     gaps = _outlines(values, known)
     with contextlib.suppress(FlowError):
-        if follow(step, _without_rows(values), gaps).may_warn:
+        if follow(step, _without_rows(values), gaps).may_fail:
             return [_repeat(values[0], work).gaps]
     return gaps
 
 
-def warn_of_sums(last: LazyTable, work: Work, result: pd.DataFrame | None = None) -> None:
-    """Add the warnings to the outcomes of a plan's steps; ``result`` is that of the last one."""
+def check_sums(last: LazyTable, work: Work, result: pd.DataFrame | None = None) -> None:
+    """Fail the first step of a plan whose sum is 0 because of gaps; ``result`` is the plan's."""
     for table in last.steps():
         followed = _outline(table)
-        if not (followed and followed.may_warn and table.outcome):
+        if not (followed and followed.may_fail and table.outcome):
             continue
         shows_sums = table is last and type(table.step) is GroupRows  # without formulas of them
         if shows_sums and result is not None and not _has_zero(result):
             continue
-        with contextlib.suppress(FlowError):  # above all, the tables may not fit
-            warnings = [*table.outcome.warnings, *_repeat(table, work).warnings]
-            table.outcome = replace(table.outcome, warnings=tuple(dict.fromkeys(warnings)))
+        try:
+            _repeat(table, work)
+        except RefusalError as error:
+            for later in (each for each in last.steps() if table in each.walk()):
+                later.outcome = None  # the query's result does not count
+            raise TableFailedError(table, error) from None
+        except FlowError:  # above all, the tables may not fit
+            continue
 
 
 def _outlines(values: Sequence[Any], known: Sequence[Gaps]) -> list[Gaps]:

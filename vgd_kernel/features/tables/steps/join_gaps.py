@@ -1,9 +1,9 @@
-"""Tracks *gaps*, the empty cells of a join's unmatched rows, to warn of sums that they make 0.
+"""Tracks *gaps*, the empty cells of a join's unmatched rows, to refuse sums that they make 0.
 
 A join with unmatched rows records which of its tables each column comes from, and which cells are
 empty because their row has no match. Each later step's generated code is analyzed to update that
 record, so steps need to declare nothing. Gaps in a column of one table are normal: a customer
-without orders has no amounts. Only a sum of values that are calculated from both tables warns.
+without orders has no amounts. Only a sum of values that are calculated from both tables fails.
 
 The record travels outside the table and the message; see `gap_notes`. Without one, nothing is done.
 
@@ -22,6 +22,7 @@ import pandas as pd
 
 from vgd_kernel.features.tables.lineage.links import NO_ROW, Link, links_of
 from vgd_kernel.features.tables.pandas_helpers.windows import window_groups
+from vgd_kernel.features.tables.refusal import RefusalError, Remedy, refused_rows
 from vgd_kernel.features.tables.steps.code_tree import (
     callee,
     calls_in,
@@ -38,7 +39,7 @@ from vgd_kernel.features.tables.steps.row_relations import (
     PairedRows,
     SameRows,
 )
-from vgd_kernel.features.tables.steps.table import counted, literal, quoted
+from vgd_kernel.features.tables.steps.table import counted, kind_of, literal, quoted
 
 if TYPE_CHECKING:
     from vgd_kernel.features.tables.nodes.join_tables import JoinTables
@@ -52,14 +53,12 @@ class Followed(NamedTuple):
     """A step's result, with the gaps that remain in it.
 
     Attributes:
-        warnings: The warnings about sums that are 0 because of gaps.
-        may_warn: It sums something from both tables of a join, so other rows might warn.
+        may_fail: It sums something from both tables of a join, so other rows might be refused.
     """
 
     result: StepResult
     gaps: Gaps
-    warnings: list[str]
-    may_warn: bool = False
+    may_fail: bool = False
 
 
 def follow(step: TableStep, values: Sequence[Any], gaps: Sequence[Gaps]) -> Followed:
@@ -67,25 +66,25 @@ def follow(step: TableStep, values: Sequence[Any], gaps: Sequence[Gaps]) -> Foll
 
     Raises:
         ExpressionError: The step does not suit the tables.
+        RefusalError: A sum is 0 because of gaps.
     """
     relation = step.row_relation() if any(gaps) else None
     if isinstance(relation, SameRows | ChosenRows | GroupedRows):
         lines = _Lines(gaps[0])
         with observing_lines(step, lines.add):
             result = step.compute(*values)
-        return Followed(result, lines.gaps, list(dict.fromkeys(lines.warnings)), lines.may_warn)
+        return Followed(result, lines.gaps, lines.may_fail)
     result = step.compute(*values)
     result_gaps = _moved(step, values, result.frame, gaps) if relation else {}
-    return Followed(result, result_gaps, [])
+    return Followed(result, result_gaps)
 
 
 class _Lines:
     """Updates the gaps after each line of a step's code. Rows must keep their index labels."""
 
     def __init__(self, gaps: Gaps) -> None:
-        self.gaps = gaps
-        self.warnings: list[str] = []
-        self.may_warn = False
+        self.gaps = self._input_gaps = gaps
+        self.may_fail = False
 
     def add(self, code: str, name: str, before: pd.DataFrame, after: pd.DataFrame) -> None:
         """Track a line of code that turns the table in the variable ``name`` into ``after``."""
@@ -101,20 +100,22 @@ class _Lines:
             cells = _Cells(name, frame, columns)
             for values, keys in _sums(code, name):
                 if cells.sides(values) == BOTH:
-                    self.may_warn = True
-                    if count := cells.empty_groups(values, keys):
-                        self.warnings.append(_warning(join, values, count if keys else None))
+                    self.may_fail = True
+                    count, mask = cells.empty_groups(values, keys)
+                    if count:
+                        inputs = self._input_gaps[join]
+                        where = f" in {counted(count, 'group')}" if keys else ""
+                        raise _refusal(join, values, where, inputs, frame, mask)
 
 
-def warnings_of_sums(
+def check_column_sums(
     frame: pd.DataFrame, gaps: Gaps, names: Sequence[str], keys: Sequence[str]
-) -> list[str]:
-    """Return the warnings about the sums of some columns, for a node that writes no code."""
+) -> None:
+    """Raise `RefusalError` if gaps make a column's sum 0, for a node that writes no code."""
     lines = _Lines(gaps)
     for name in names:
         code = f"summarize_groups(table, {literal(list(keys))}, sum={literal((name, 'sum'))})"
         lines.check_sums(code, "table", frame)
-    return lines.warnings
 
 
 def _sums(code: str, table: str) -> Iterator[tuple[ast.expr, list[ast.expr]]]:
@@ -135,14 +136,28 @@ def _sums(code: str, table: str) -> Iterator[tuple[ast.expr, list[ast.expr]]]:
                         yield column(name), [column(key) for key in ast.literal_eval(keys)]
 
 
-def _warning(join: Join, values: ast.expr, group_count: int | None) -> str:
+def _refusal(
+    join: Join, values: ast.expr, where: str, inputs: Columns, frame: pd.DataFrame, mask: Any
+) -> RefusalError:
+    """Return the error for a sum; ``inputs`` are the join's columns as the step received them."""
     names = [name.removesuffix(" (for sum)") for name in columns_in(ast.unparse(values))]
     subject = quoted(names) if len(names) == 1 else f"a formula with {quoted(names)}"
-    where = "" if group_count is None else f" in {counted(group_count, 'group')}"
-    return (
+    text = (
         f'The sum of {subject} is 0{where} only because rows have no match in "{join[1]}". Check '
-        "the keys and tables of that join, or give the empty cells a value with fill_null."
+        "the keys and tables of that join."
     )
+    column = names[0] if len(names) == 1 and names[0] in inputs and names[0] in frame else ""
+    rows = refused_rows(frame, column, mask)
+    if not column or kind_of(frame[column]) != "number":
+        text += " To count these rows as 0, put fill_null(0) before the sum."
+        return RefusalError(text, field="", rows=rows)
+    remedy = Remedy(
+        "Count these rows as 0",
+        f"clean_table(rule.fill({literal(column)}, 0))",
+        {"rules": [{"action": "fill", "columns": [column], "value": "0"}]},
+        insert="clean table",
+    )
+    return RefusalError(text, remedy, field="", rows=rows)
 
 
 class _Cells:
@@ -178,15 +193,16 @@ class _Cells:
             sides |= self.sides(operand)
         return sides
 
-    def empty_groups(self, values: ast.expr, keys: Sequence[ast.expr]) -> int:
-        """Return the number of groups that would have a value if their rows had a match."""
+    def empty_groups(self, values: ast.expr, keys: Sequence[ast.expr]) -> tuple[int, Any]:
+        """Return how many groups would have a value if their rows had a match, and those rows."""
         is_unmatched = self._unmatched(values)
         if not is_unmatched.any():
-            return 0
+            return 0, is_unmatched
         groups = np.asarray(window_groups(len(self._frame), [self._value(key) for key in keys]))
         is_filled = self._value(values).notna().to_numpy()
         value_counts = np.bincount(groups, weights=is_filled)
-        return len(np.unique(groups[is_unmatched & (value_counts[groups] == 0)]))
+        mask = is_unmatched & (value_counts[groups] == 0)
+        return len(np.unique(groups[mask])), mask
 
     def _value(self, node: ast.expr) -> Any:
         return evaluate(ast.unparse(node), {self._name: self._frame})

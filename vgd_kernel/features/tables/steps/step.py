@@ -343,7 +343,6 @@ class TableStep(Node):
         from vgd_kernel.features.tables.steps.join_gaps import follow  # imports pandas
 
         followed = follow(self, values, gaps)
-        followed.result.warnings.extend(followed.warnings)
         return followed.result, followed.gaps
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
