@@ -4,10 +4,10 @@ from typing import Any
 
 import pandas as pd
 import pytest
-from table_calls import read_files
 
 from vgd_kernel.features.tables.formats.options import Options, Reading
 from vgd_kernel.features.tables.formats.reader import read_table
+from vgd_kernel.features.tables.refusal import RefusalError
 
 pytestmark = pytest.mark.usefixtures("in_empty_folder")
 
@@ -16,22 +16,14 @@ def read_csv(text: str, **options: Any) -> Reading:
     return read_table(text.encode(), Options(**options))
 
 
-@pytest.mark.integration
 @pytest.mark.parametrize(
-    ("text", "warns"),
-    [
-        ("k,v\nShell,10\nBP,20\nTotal,30", True),
-        ("k,v\nShell,10\nBP,20\nTotal:,30", False),
-        ("k,v\nShell,10\nEsso,20\nTOTAL,30", False),
-        ("k,v,w\nShell,10,1\nBP,20,3\nTotal,30,4", False),
-        ("k,c,v\nShell,NL,10\nBP,UK,20\nTotal,,30", False),
-        ("k,v\n" + "Shell,10\n" * 5 + "Total,50", False),
-    ],
+    "text",
+    ["k,v\nShell,10\nBP,20\nTotal,30", "k,v\nShell,10\nTOTAL,10", "k,c,v\nBP,UK,20\nTotal,,20"],
 )
-def test_a_total_that_could_be_data_gives_a_warning(text, warns):
-    reading = read_files(text)
-    assert len(reading.frame) == text.count("\n") - 1
-    assert ["skipped as a total" in each for each in reading.warnings] == [True] * warns
+def test_a_total_that_adds_up_needs_only_a_note(text):
+    reading = read_csv(text)
+    assert (len(reading.frame), reading.warnings) == (text.count("\n") - 1, [])
+    assert "is a total and was skipped" in reading.notes[0]
 
 
 @pytest.mark.exhaustive
@@ -45,7 +37,6 @@ def test_a_total_that_could_be_data_gives_a_warning(text, warns):
         ("# 8 screws,UK,666", True, ""),
         ("Total Tools,,200", True, ""),
         ("\nTotal Tools,UK,200", True, ""),
-        ("Total,,200", True, "may be a total"),
         ("All figures are given in thousands,,", True, "may be a note"),
         ("Total Tools,,620", False, "skipped as a total"),
         ("Source: our books,,", False, "Skipped below"),
@@ -111,3 +102,16 @@ def test_the_first_row_is_read_right(text: str, first: dict[str, Any], warning: 
 @pytest.mark.exhaustive
 def test_an_empty_field_of_a_file_without_a_header_is_a_column() -> None:
     assert read_csv("1;Rent;-850,00;;X\n2;Fuel;-4,20;;X\n").frame.shape == (2, 5)
+
+
+@pytest.mark.parametrize("row", ["Smith, Jo,20,x", "Smith, Jo,20,", "Jo,1,200,", "Jo,,20,"])
+def test_a_row_that_is_wider_than_the_header_is_refused(row):
+    text = f"name,amount,note\nAnn,50,\n{row}\nBo,30,late\n"
+    with pytest.raises(RefusalError, match=r'Row 3 has 4 cells instead of 3.*on_misfit="warn"'):
+        read_csv(text, is_strict=True)
+    assert len(read_csv(text, is_strict=False).frame) == 3
+
+
+@pytest.mark.parametrize("rows", ["a,1,\nb,2,\n", "a,1\nb,2,\nc,3\n", "a,1\nb\nc,3\n"])
+def test_a_final_separator_or_a_short_row_is_not_refused(rows):
+    assert read_csv("k,v\n" + rows, is_strict=True).frame.shape == (rows.count("\n"), 2)

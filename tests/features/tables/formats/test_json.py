@@ -7,6 +7,7 @@ from table_calls import read_files
 
 from vgd_kernel.features.tables.formats.options import Options
 from vgd_kernel.features.tables.formats.reader import read_table
+from vgd_kernel.features.tables.refusal import RefusalError
 
 pytestmark = pytest.mark.usefixtures("in_empty_folder")
 
@@ -59,10 +60,8 @@ def test_json_lines_without_rows_are_read_with_a_note():
 @pytest.mark.parametrize(
     ("content", "sheet", "shape", "warning"),
     [
-        ({"a": [{"x": 1}], "b": [{"y": 1}] * 2}, "", (2, 1), 'not from "a"'),
         ({"a": [{"x": 1}], "b": [{"y": 1}] * 2}, "a", (1, 1), ""),
         ({"data": [{"x": 1}], "errors": []}, "", (1, 1), ""),
-        ({"data": [], "errors": [{"x": 1}]}, "", (1, 1), 'not from "data"'),
         ({"data": [], "total": 0}, "", (0, 0), ""),
         ({"orders": [], "total": 0}, "", (1, 2), "as one row"),
         ({"orders": [], "total": 0}, "orders", (0, 0), ""),
@@ -73,6 +72,15 @@ def test_the_choice_of_a_json_list_is_never_silent(content, sheet, shape, warnin
     reading = read_table(json.dumps(content).encode(), Options(sheet=sheet))
     assert reading.frame.shape == shape
     assert [warning in each for each in reading.warnings] == [True] * bool(warning)
+
+
+@pytest.mark.parametrize("rows", [[], [{"x": 1}]])
+def test_several_lists_are_refused_until_one_is_chosen(rows):
+    content = json.dumps({"data": rows, "log": [{"y": 1}] * 2}).encode()
+    with pytest.raises(RefusalError, match='set sheet="data"') as caught:
+        read_table(content, Options())
+    tables = [read_table(content, Options(**each.fields)).frame for each in caught.value.remedies]
+    assert sorted(map(len, tables)) == [len(rows), 2]
 
 
 def test_an_empty_page_adds_no_rows(tmp_path):

@@ -13,7 +13,7 @@ from table_calls import read_files, stored
 
 from vgd_kernel import Flow
 from vgd_kernel.equipment import runtime_services
-from vgd_kernel.features.tables.formats.options import Options
+from vgd_kernel.features.tables.formats.options import Options, TableError
 from vgd_kernel.features.tables.formats.reader import read_table
 from vgd_kernel.features.tables.plan import planner, sinks
 from vgd_kernel.features.tables.settings import TableSettings
@@ -112,11 +112,18 @@ def test_remote_partitions_are_read_beside_a_stray_file(tmp_path):
     assert '"b.csv"' in reading.warnings[0]
 
 
-def test_a_delta_lake_table_warns(tmp_path):
+@pytest.mark.parametrize("protocol", ["", "file://"])
+def test_a_delta_lake_table_is_refused(tmp_path, protocol):
     (tmp_path / "_delta_log").mkdir()
     parquet.write_table(pa.table({"v": [1]}), tmp_path / "a.parquet")
     for location in (tmp_path, tmp_path / "*.parquet"):
-        assert "Delta Lake" in read_table(str(location), Options()).warnings[0]
+        with pytest.raises(TableError, match="Delta Lake"):
+            read_table(f"{protocol}{location}", Options())
+    assert len(read_table(f"{protocol}{tmp_path}/a.parquet", Options()).frame) == 1
+    (tmp_path / "k=1").mkdir()
+    (tmp_path / "a.parquet").rename(tmp_path / "k=1" / "a.parquet")
+    with pytest.raises(TableError, match="Delta Lake"):
+        read_table(f"{protocol}{tmp_path}/k=1", Options())
 
 
 @pytest.mark.parametrize("protocol", ["", "file://"])

@@ -113,7 +113,8 @@ def _with_same_header(
 ) -> tuple[pd.DataFrame, bytes]:
     """Return a table and a CSV file with the columns of both. The file's cells keep their text."""
     reading = read_table(
-        data, replace(options, most_rows=_SAMPLE_ROWS, header_row=1, header_rows=1)
+        data,
+        replace(options, most_rows=_SAMPLE_ROWS, checks_totals=False, header_row=1, header_rows=1),
     )
     if added := [name for name in frame.columns if name not in reading.rules]:
         encoding, separator = reading.guesses["encoding"], reading.guesses["separator"]
@@ -264,7 +265,7 @@ def _append_csv(
     frame: pd.DataFrame, data: bytes, path: Path, options: Options, *, escape_formulas: bool
 ) -> list[str]:
     """Add rows with the separator, decimal mark, encoding and line ends of the file."""
-    options = replace(options, most_rows=_SAMPLE_ROWS)
+    options = replace(options, most_rows=_SAMPLE_ROWS, checks_totals=False)
     reading = read_table(data, options)
     if {*reading.rules} != {*frame.columns}:
         reading = read_table(data, replace(options, header_row=1, header_rows=1))

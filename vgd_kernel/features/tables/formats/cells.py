@@ -2,7 +2,7 @@
 
 import datetime
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from typing import Any
 
 import pyarrow as pa
@@ -55,6 +55,7 @@ class Cells:
         decimal: The decimal separator assumed for ambiguous numbers; empty if unknown.
         total: The number and cells of a withheld last row. It is a total if it adds up, and data
             otherwise.
+        categories: The labels such as "Total" of the rows that stay as data, with a warning.
         merged: The columns in which a number is repeated, because its cell spans several rows.
         spreadsheet_rows: The row numbers in a spreadsheet, if cells have line breaks.
     """
@@ -63,6 +64,7 @@ class Cells:
     rows: Sequence[int]
     decimal: str = ""
     total: tuple[int, Sequence[Any]] | None = None
+    categories: Container[str] = ()
     merged: Sequence[str] = ()
     spreadsheet_rows: Sequence[int] = ()
 

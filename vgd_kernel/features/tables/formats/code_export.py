@@ -9,7 +9,7 @@ from typing import Any
 import pandas as pd
 
 from vgd_kernel.features.tables.files.file_node import name_to_read
-from vgd_kernel.features.tables.formats import script_reading
+from vgd_kernel.features.tables.formats import script_reading, script_totals
 from vgd_kernel.features.tables.formats.cells import text_of
 from vgd_kernel.features.tables.formats.column_readers import NARROW, TRIM
 from vgd_kernel.features.tables.formats.options import Options, Reading, TableError, listed
@@ -75,7 +75,12 @@ def pandas_code(template: str, options: Options, result: str) -> PandasCode:
     code = PandasCode(
         lines,
         frame,
-        [*imports, *definitions(lines, arrow_columns, notation, strings, times, script_reading)],
+        [
+            *imports,
+            *definitions(
+                lines, arrow_columns, notation, strings, times, script_reading, script_totals
+            ),
+        ],
     )
     if is_local:
         _verify(code, result, frame)
@@ -208,11 +213,17 @@ def _grid_lines(
         layout["footer"] = [row_shape(map(text_of, row)) for row in outline.footer]
     if options.footer_rows is not None or (area and area.names):
         layout["last"] = "any"
-    elif len(reading.frame) and may_be_footer(last := reading.frame.iloc[-1].tolist()):
+    elif len(reading.frame) and may_be_footer(
+        last := outline.last_subtotal or reading.frame.iloc[-1].tolist()
+    ):
         layout["last"] = row_shape(last)
     if outline.totals:
         lines.append(f'total_row = {name}.dropna(how="all").iloc[[-{len(outline.footer)}]]')
-    return [*lines, _call(f"{name} = table_body", name, layout)]
+    lines.append(_call(f"{name} = table_body", name, layout))
+    if options.footer_rows != 0:
+        footer = {"is_footer_set": True} if options.footer_rows else {}
+        lines.append(_call(f"{name} = without_totals", name, footer))
+    return lines
 
 
 def _record_lines(

@@ -34,6 +34,7 @@ from vgd_kernel.features.tables.formats.options import (
     quoted,
 )
 from vgd_kernel.features.tables.formats.sources import Source, suffix_of
+from vgd_kernel.features.tables.formats.subtotals import skip_subtotals
 from vgd_kernel.features.tables.formats.totals import confirm_total, kept_total_warnings
 from vgd_kernel.features.tables.pandas_helpers.arrow_columns import (
     PLAIN_TYPES,
@@ -97,6 +98,8 @@ def read_file(source: Source, options: Options) -> Reading:
         reading.frame = _read_arrow(source, format, options, reading)
         return reading
     cells = _reader_of(format)(source.path, options, reading)
+    if format in ("csv", "excel"):
+        skip_subtotals(cells, options, reading)
     typed = type_columns(cells, options, reading)
     if cells.total is not None and not confirm_total(cells, typed, options, reading):
         # The withheld row is data and may change the types, so the file is read again with it.

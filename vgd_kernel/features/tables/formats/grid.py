@@ -101,8 +101,6 @@ def _check_widths(
         first = {number: by_line[number] for number in wrong[:_NAMED_ROWS]}
         return file_rows(first, header.names, count=len(wrong))
 
-    if not long:
-        _report_shifted(list(data), by_line, width, reading)
     added = max(excess, default=0)
     is_misread = sum(cells > 1 for cells in excess) > max(1, len(data) / 5)
     if is_misread or (added - 1) * len(data) > _MAX_ADDED_CELLS:
@@ -114,33 +112,42 @@ def _check_widths(
         )
         error.bad_rows = bad_rows(long)
         raise error
-    extra_note = (
-        f'the extra cells were kept from "column {width + 1}" on. Cells are shifted if a '
-        "separator within a cell is not quoted"
-    )
-    for wrong, amount, outcome, outcomes in (
-        (long, "more", extra_note, extra_note),
-        (short, "fewer", "the remaining cells were left empty", "the rest were left empty"),
-    ):
-        if len(wrong) == 1 or (wrong and options.is_strict):
-            seen = f"Row {wrong[0]} has {len(by_line[wrong[0]])} cells instead of {width}"
-            report_misfit(reading, options, seen, outcome, partial(bad_rows, wrong))
-        elif wrong:
-            places = row_numbers(wrong[:_NAMED_ROWS], len(wrong)).capitalize()
-            reading.warnings.append(f"{places} have {amount} than {width} cells; {outcomes}.")
+    if wide := long or _shifted(list(data), by_line, width):
+        seen = (
+            f"{_widths_text(wide, by_line, width)}, as when a cell with a separator is not quoted"
+        )
+        outcome = f'the extra cells were kept from "column {width + 1}" on'
+        report_misfit(
+            reading,
+            options,
+            seen,
+            outcome if long else "cells may be shifted",
+            partial(bad_rows, wide),
+        )
+    if short:
+        reading.warnings.append(f"{_widths_text(short, by_line, width)}; the rest were left empty.")
     return added
 
 
-def _report_shifted(
-    numbers: list[int], by_line: dict[int, Row], width: int, reading: Reading
-) -> None:
-    """Warn if, in a few rows, a doubled separator seems to have pushed out an empty last cell."""
+def _widths_text(numbers: list[int], by_line: dict[int, Row], width: int) -> str:
+    cell_count = len(by_line[numbers[0]])
+    if len(numbers) == 1:
+        return f"Row {numbers[0]} has {cell_count} cells instead of {width}"
+    places = row_numbers(numbers[:_NAMED_ROWS], len(numbers)).capitalize()
+    return f"{places} have {'more' if cell_count > width else 'fewer'} than {width} cells"
+
+
+def _shifted(numbers: list[int], by_line: dict[int, Row], width: int) -> list[int]:
+    """Return the few rows in which an extra separator seems to have pushed out an empty cell."""
     padded = [number for number in numbers if len(by_line[number]) > width]
-    if 10 * len(padded) < len(numbers):
-        shifted = [number for number in padded if "" in by_line[number][: width - 1]]
-        if shifted:
-            places = row_numbers(shifted[:_NAMED_ROWS], len(shifted))
-            reading.warnings.append(f"Cells may be shifted by an extra separator in {places}.")
+    if not padded or 2 * len(padded) > len(numbers):
+        return []  # the file ends its rows with a separator
+    may_end_empty = any(by_line[number][width - 1 :] == [""] for number in numbers)
+    return [
+        number
+        for number in padded
+        if by_line[number][width - 1] != "" and (may_end_empty or "" in by_line[number][:width])
+    ]
 
 
 def _empty_records(rows: Sequence[Row], header: Header, options: Options) -> list[int]:

@@ -57,7 +57,7 @@ def empty_table(location: str, options: Options) -> pd.DataFrame | None:
 
 def _first_rows(source: Source, options: Options) -> pd.DataFrame | None:
     format = format_of(source, options)
-    sample_options = replace(options, most_rows=_SAMPLE_ROWS, is_strict=False)
+    sample_options = replace(options, most_rows=_SAMPLE_ROWS, is_strict=False, checks_totals=False)
     if format in ("parquet", "sqlite"):
         return read_table(str(source.path), sample_options).frame
     if source.path.stat().st_size <= SMALL_FILE_BYTES:

@@ -448,7 +448,10 @@ def _classify(rows: Sequence[Row], body: Sequence[Row]) -> _Verdict:
     values, first = value_columns(body), text_of(row[places[0]]).strip()
     if _is_summary(row) and places[1:]:
         before = next(each for each in reversed(rows[:-1]) if filled(each))
-        is_second = _is_summary(before) and is_plain_label(first)
+        label = text_of(before[filled(before)[0]]).strip()
+        # After a subtotal comes the grand total, which has to add up too.
+        is_grand = re.match(TOTAL, first) and re.match(TOTAL, label)
+        is_second = _is_summary(before) and is_plain_label(first) and not is_grand
         return "maybe note" if is_second or (_divider(rows) and not values) else "maybe total"
     if len(places) == 1 and not (is_value(row[places[0]]) or first.lower() in ("true", "false")):
         return _classify_lone_text(rows, body, values)

@@ -200,6 +200,7 @@ def _hide_quoted_markers(
         encoding="utf-8",
         separator=guesses["separator"],
         footer_rows=0 if reading.is_cut else int(guesses["footerRows"]),
+        is_footer_guessed=options.footer_rows is None,
         most_rows=None,
     )
     twin = read(replace(source, path=path), same_layout)

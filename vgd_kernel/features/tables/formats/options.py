@@ -82,6 +82,7 @@ class Options:
         header_row: The 1-based number of the first header row; 0 for no header.
         footer_rows: The number of nonempty rows to skip at the end.
         is_footer_guessed: The reader chose that number, so it confirms nothing.
+        checks_totals: Subtotals are skipped, and wrong totals refused. A sample cannot add up.
         sheet: Sheet of a workbook, table of a database, or key of a JSON object; ``*`` for all
             sheets.
         table: The name of an Excel table, or a defined name.
@@ -111,6 +112,7 @@ class Options:
     header_rows: int | None = None
     footer_rows: int | None = None
     is_footer_guessed: bool = False
+    checks_totals: bool = True
     sheet: str = ""
     table: str = ""
     cell_range: str = ""
@@ -180,6 +182,7 @@ class Outline:
         width: The number of cells in the widest row.
         footer: The nonempty rows that were skipped at the end.
         totals: ``sum`` or ``mean`` by column, where the first footer row has that value.
+        last_subtotal: The last row above the footer, if it was skipped as a subtotal.
     """
 
     start: int = 0
@@ -187,6 +190,7 @@ class Outline:
     header: Sequence[Sequence[Any]] = ()
     footer: Sequence[Sequence[Any]] = ()
     totals: dict[str, str] = field(default_factory=dict)
+    last_subtotal: Sequence[Any] = ()
 
 
 class FilePart(NamedTuple):

@@ -45,6 +45,8 @@ from vgd_kernel.features.tables.formats.options import (
 from vgd_kernel.features.tables.formats.script_reading import flat_row
 from vgd_kernel.features.tables.formats.script_writing import sql_name
 from vgd_kernel.features.tables.formats.workbooks import choose
+from vgd_kernel.features.tables.refusal import RefusalError, Remedy
+from vgd_kernel.features.tables.steps.table import literal
 from vgd_kernel.system.sqlite import opened
 
 _SHAPES = "a list of objects, an object of lists, or a list of lists"
@@ -223,7 +225,7 @@ def _report_labels(labels: Any, reading: Reading) -> None:
 
 
 def _chosen_rows(value: dict[str, Any], options: Options, reading: Reading) -> Any:
-    """Return the configured list of rows, or else the longest list, or else the object's rows."""
+    """Return the configured list of rows, or else the only one, or else the object's rows."""
     tables = dict(sorted(_tables(value), key=lambda each: not each[1][1]))
     likely = [key for key, (path, rows) in tables.items() if rows or ROW_KEYS.issuperset(path)]
     if likely == ["schema.fields", "data"]:  # Table Schema, as pandas writes it
@@ -237,14 +239,15 @@ def _chosen_rows(value: dict[str, Any], options: Options, reading: Reading) -> A
                 'the table, enter its name in "Sheet or table".'
             )
         return rows
-    longest = max(likely, key=lambda key: len(tables[key][1]), default="")
-    key = choose(options.sheet, reading.sheets, "list") if options.sheet else longest
-    reading.guesses["sheet"], text = key, f"The rows were read from {quoted(key)}"
     if likely[1:] and not options.sheet:
-        others = listed([each for each in likely if each != key])
-        reading.warnings.append(f'{text}, and not from {others}. Choose one in "Sheet or table".')
-    else:
-        reading.notes.append(f"{text}.")
+        raise RefusalError(
+            f"it has several lists of rows: {listed(likely)}.",
+            *(Remedy(f"Read {quoted(x)}", f"sheet={literal(x)}", {"sheet": x}) for x in likely[:5]),
+            field="sheet",
+        )
+    key = choose(options.sheet, reading.sheets, "list") if options.sheet else likely[0]
+    reading.guesses["sheet"] = key
+    reading.notes.append(f"The rows were read from {quoted(key)}.")
     reading.arguments["keys"], rows = tables[key]
     return rows
 

@@ -6,7 +6,7 @@ file is only checked for what could lead the detection to another result:
 - It starts with the same header, which has only words and one kind of separator.
 - Each later line is one row of the header's width, with no misplaced quote.
 - A column has a number or a date in every row. So no row is empty, holds units or is a header.
-- Its last row can be neither a note nor a total.
+- No row is labeled as a total, and its last row can be neither a note nor a total.
 - Its cells convert without a remark (`shared_types`).
 
 Any other file is left to the caller, who reads it alone and so reports what is special about it.
@@ -42,9 +42,11 @@ from vgd_kernel.features.tables.formats.missing_values import has_quoted_marker,
 from vgd_kernel.features.tables.formats.numbers import matches
 from vgd_kernel.features.tables.formats.options import Options, Reading, TableError
 from vgd_kernel.features.tables.formats.parts import Part
+from vgd_kernel.features.tables.formats.script_totals import TOTAL_LABEL
 from vgd_kernel.features.tables.formats.separators import USUAL
 from vgd_kernel.features.tables.formats.shared_types import Piece, any_by_file, pieces_of
 from vgd_kernel.features.tables.formats.sources import Source, suffix_of
+from vgd_kernel.features.tables.formats.subtotals import has_total_label
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.system.live_files import is_database
 
@@ -276,6 +278,8 @@ def _are_doubtful(texts: Any, name: str, pieces: Sequence[Piece | None], bounds:
     if kinds - {"number"} and re.search(r"\d", name):  # a header such as A1 above B2 may be data
         shape = re.sub(r"\d+", r"\\p{Nd}+", re.escape(name.strip()))
         is_doubtful |= any_by_file(matches(texts, rf"^\s*{shape}\s*$"), bounds)
+    if has_total_label(texts):
+        is_doubtful |= any_by_file(matches(texts, TOTAL_LABEL), bounds)
     if "text" in kinds:  # Python's parser limits the length of a cell
         is_long = pc.greater(pc.binary_length(texts), TAIL_BYTES).fill_null(False)
         is_doubtful |= any_by_file(is_long, bounds)

@@ -8,7 +8,7 @@ import posixpath
 import re
 import zipfile
 import zlib
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from difflib import get_close_matches
 from functools import partial
@@ -47,10 +47,6 @@ TIMEOUT_S = 60
 
 _MAY_BE_DATA = re.compile(
     r"(?i)(?![.~]|readme|notes|licen)(?:[^._][^.]*\d|.+\.(?:txt|dat|(?:csv|parquet)(?:\.\d+|\.zst)?))"
-)
-_DELTA_LAKE = (
-    "The folder is a Delta Lake table, whose log is not read, so the rows may include deleted and "
-    "replaced ones. Export the table to plain Parquet first."
 )
 _CHECK_ACCESS = "Check the URL, the endpoint and the credentials"
 _INTERNAL_FOLDERS = ("_temporary", "_delta_log", "_spark_metadata")
@@ -168,8 +164,7 @@ def local_sources(location: str, guard: Guard) -> list[Source]:
     for name in names:  # a table without one of its files would be a wrong result
         guard.check_path(name)
     warnings += _unread_key(base)
-    if (base / "_delta_log").is_dir():
-        warnings += (_DELTA_LAKE,)
+    _refuse_delta_lake(map(Path, names), lambda log: Path(log).is_dir())
     leaves = (x for x in {Path(name).parent for name in names} if "=" in x.name)
     roots = {next(x for x in leaf.parents if "=" not in x.name) for leaf in leaves}
     unread = (x for root in roots - {path} for x in _partition_paths(root, guard))
@@ -178,6 +173,19 @@ def local_sources(location: str, guard: Guard) -> list[Source]:
         Source(label, Path(name), name, constants, warnings=warnings)
         for name, (label, constants) in zip(names, described, strict=True)
     ]
+
+
+def _refuse_delta_lake(files: Iterable[PurePath], is_folder: Callable[[str], bool]) -> None:
+    """Raise `TableError` for the files of a Delta Lake table, whose log says which rows count."""
+    parents = {file.parent for file in files if file.suffix == ".parquet"}
+    roots = {next((x for x in (y, *y.parents) if "=" not in x.name), y) for y in parents}
+    for root in sorted(roots):
+        if is_folder(str(root / "_delta_log")):
+            raise TableError(
+                f"The folder {root.name or root} is a Delta Lake table, whose files also have the "
+                "deleted and replaced rows. Export it to plain Parquet, or read it in your own "
+                "code with the package deltalake: DeltaTable(path).to_pandas()."
+            )
 
 
 def _unread_key(folder: Path) -> tuple[str, ...]:
@@ -376,6 +384,7 @@ def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterato
         names, warnings = _remote_names(system, path)
         if not names:
             raise FileNotFoundError(path)
+        _refuse_delta_lake(map(PurePosixPath, {*names} - {path}), system.isdir)
         base = re.sub(r"[^/]*[*?[].*", "", path) if names != [path] else posixpath.dirname(path)
         described = _described([relative_path(name, base or ".") for name in names])
         for name, (label, constants) in zip(names, described, strict=True):

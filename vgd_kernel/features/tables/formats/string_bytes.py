@@ -7,6 +7,8 @@ from collections.abc import Iterator
 from typing import Any
 
 import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
 
 
 def raw_chunks(texts: Any) -> Iterator[tuple[Any, Any, Any]]:
@@ -21,6 +23,16 @@ def raw_chunks(texts: Any) -> Iterator[tuple[Any, Any, Any]]:
 def holds(texts: Any, sought: bytes) -> bool:
     """Return whether a byte sequence may occur in a column."""
     return any(sought in letters.tobytes() for _, letters, _ in raw_chunks(texts))
+
+
+def may_match(texts: Any, pattern: str) -> bool:
+    """Return whether a cell may contain a pattern without anchors, in one search for each chunk."""
+    for chunk, _, starts in raw_chunks(texts):
+        buffers = [None, pa.py_buffer(starts[[0, -1]]), chunk.buffers()[2]]
+        whole = pa.Array.from_buffers(pa.large_string(), 1, buffers)
+        if pc.match_substring_regex(whole, pattern)[0].as_py():
+            return True
+    return False
 
 
 def may_start_with(texts: Any, letter: bytes) -> bool:

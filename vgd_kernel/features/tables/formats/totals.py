@@ -13,29 +13,49 @@ from vgd_kernel.features.tables.formats.cells import Cells, column_of, text_of
 from vgd_kernel.features.tables.formats.column_readers import TypedColumn, type_column
 from vgd_kernel.features.tables.formats.layout import filled, is_plain_label
 from vgd_kernel.features.tables.formats.numbers import count, matches
-from vgd_kernel.features.tables.formats.options import Options, Reading, listed, quoted
-from vgd_kernel.features.tables.formats.script_reading import MEAN
+from vgd_kernel.features.tables.formats.options import (
+    Options,
+    Reading,
+    file_rows,
+    listed,
+    quoted,
+    row_numbers,
+)
+from vgd_kernel.features.tables.formats.script_reading import MEAN, TOTAL
+from vgd_kernel.features.tables.refusal import RefusalError, Remedy
+from vgd_kernel.model.errors import BadRows
 
 _DURATION = pa.duration("us")
-_FEW_ROWS = 5
 _STATISTIC = r"(?i)^\W*(?:min|max|count|median|std|average|mean|number|anzahl)"
 
 
 def confirm_total(
     cells: Cells, typed: dict[str, TypedColumn], options: Options, reading: Reading
 ) -> bool:
-    """Return whether the withheld row is a total, and if so, report that it was skipped."""
+    """Return whether the withheld row is a total, and if so, report that it was skipped.
+
+    Raises:
+        RefusalError: It is labeled as a total, and does not add up.
+    """
     number, label = _withheld_label(cells)
+    assert cells.total is not None, "the label was found in it"
+    if label in cells.categories:
+        return False
     verdicts = _adds_up(cells, typed, label, options)
     matching = [name for name in verdicts if verdicts[name]]
     differing = [name for name in verdicts if not verdicts[name]]
     if not matching:
+        if differing and options.checks_totals and is_plain_label(label) and re.match(TOTAL, label):
+            rows = file_rows({number: cells.total[1]}, list(typed), count=1)
+            skip = int(reading.guesses["footerRows"])
+            keep = 0 if reading.outline.last_subtotal else skip - 1
+            raise wrong_total([number], label, rows, skip=skip, keep=keep)
         return False
     if not is_plain_label(label) and (differing or len(cells.rows) < 2):
         return False  # a name such as "Total Tools" needs more proof
     summary = "mean" if re.match(MEAN, label) else "sum"
     reading.outline.totals = dict.fromkeys(matching, summary)
-    if not differing and _is_certain(cells, typed, label, len(matching)):
+    if not differing and _is_certain(cells, typed, label):
         reading.notes.append(f"Row {number} is a total and was skipped.")
         return True
     text = f"Row {number} ({quoted(label)}) was skipped as a total"
@@ -45,11 +65,26 @@ def confirm_total(
     return True
 
 
+def wrong_total(
+    lines: list[int], label: str, rows: BadRows, *, skip: int, keep: int
+) -> RefusalError:
+    """Return the refusal of totals that do not add up, given the footer rows for each choice."""
+    choices = [("Skip the totals", skip)] if skip else []
+    choices.append(("Keep them as data", keep))
+    return RefusalError(
+        f"the total in {row_numbers(lines[:5], rows.count)} ({quoted(label)}) is not the sum of "
+        "its rows. Check that the file is complete.",
+        *(Remedy(text, f"footer_rows={n}", {"footerRows": str(n)}) for text, n in choices),
+        field="footerRows",
+        rows=rows,
+    )
+
+
 def kept_total_warnings(cells: Cells, typed: dict[str, TypedColumn]) -> list[str]:
     """Warn of a last row that stays: "Total" with other numbers, or the sum under another label."""
     if cells.total is not None:
         number, label = _withheld_label(cells)
-        if not is_plain_label(label):
+        if not is_plain_label(label) or label in cells.categories:
             return []
     else:
         labels = _labels(typed)
@@ -57,9 +92,8 @@ def kept_total_warnings(cells: Cells, typed: dict[str, TypedColumn]) -> list[str
             return []
         number, label = cells.rows[-1], labels[-1].as_py() or ""
         numbers = [column.values for column in typed.values() if column.rule.kind == "number"]
-        # The layout withholds no total with further text, such as the duration 38:30.
-        is_labeled = is_plain_label(label) and count(pc.equal(labels, label)) == 1
-        if not (is_labeled or any(map(_ends_with_sum, numbers))):
+        is_mean = re.match(MEAN, label) and count(pc.equal(labels, label)) == 1
+        if label in cells.categories or not (is_mean or any(map(_ends_with_sum, numbers))):
             return []
     return [
         f"Row {number} ({quoted(label)}) may be a total but was read as data, so sums may count "
@@ -79,17 +113,16 @@ def _labels(typed: dict[str, TypedColumn]) -> Any:
     return next((column.values for column in typed.values() if column.rule.kind == "text"), None)
 
 
-def _is_certain(cells: Cells, typed: dict[str, TypedColumn], label: str, sum_count: int) -> bool:
+def _is_certain(cells: Cells, typed: dict[str, TypedColumn], label: str) -> bool:
     """Return whether a row that adds up cannot be data as well."""
     if not is_plain_label(label):
         # Without a label, few rows or small numbers may add up by chance.
         return len(cells.rows) >= 10 and bool(re.fullmatch(r"\W*(\d\W*){5,}", label))
-    if re.match(MEAN, label) or len(cells.rows) < 2:
-        return False
     labels = _labels(typed)
-    if labels is not None and count(matches(labels, _STATISTIC)):
-        return False  # in a table of statistics, the sum is a row like the others
-    return sum_count > 1 or not _looks_like_data(cells, typed)
+    # In a table of statistics, the sum is a row like the others.
+    return not (
+        re.match(MEAN, label) or (labels is not None and count(matches(labels, _STATISTIC)))
+    )
 
 
 def _adds_up(
@@ -115,18 +148,6 @@ def _adds_up(
                 figure.as_py() or 0, number, rel_tol=tolerance, abs_tol=0.05 if is_mean else 1e-9
             )
     return verdicts
-
-
-def _looks_like_data(cells: Cells, typed: dict[str, TypedColumn]) -> bool:
-    """Return whether the withheld row of a short table is full, with a label like those above."""
-    assert cells.total is not None, "only then there is a question"
-    row, first = cells.total[1], typed[cells.columns[0].name]
-    if len(cells.rows) >= _FEW_ROWS or len(filled(row)) < len(typed) or first.rule.kind != "text":
-        return False
-    label = text_of(row[0]).strip()
-    others = (str(cell) for cell in first.values.drop_null().to_pylist())
-    cases = {(cell[:1].isupper(), cell.isupper()) for cell in others}
-    return label.isalpha() and (label[0].isupper(), label.isupper()) in cases
 
 
 def _number(cell: Any, options: Options) -> Any:

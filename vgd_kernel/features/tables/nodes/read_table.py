@@ -116,17 +116,20 @@ class ReadTable(TableFileNode):
 
     - A last row labeled `Total` or `Average` is skipped if one of its numbers fits its column
       within 0.1%, and one without a label if all are sums. A second summary row is then skipped
-      too, as is a single text below a total or an empty row. Set **Footer rows** to decide.
+      too, as is a single text below a total or an empty row. A last `Total` that does not add up
+      fails the read. Set **Footer rows** to decide.
+    - A subtotal that adds up is skipped, if its label names its group or it has empty cells. With 0
+      **Footer rows**, it stays.
     - A file that is not Unicode is read as Windows-1252, unless you set **Encoding**, such as
       `cp1250`, `cp1251` or `cp932`.
     - A cell that is merged across rows fills each of them.
     - A CSV file with only a header has no types, unless you set them.
-    - A row that is wider than the header adds a column, with a warning.
-    - If JSON has several lists of objects, the longest is read, with a warning.
+    - A row that is wider than the header is an invalid row.
+    - If JSON has several lists of objects, name one in **Sheet or table**.
     - Times with the offsets of several zones are converted to UTC, with a warning.
     - `25:00:00` is a duration, but `7:30` stays text unless you set the type.
     - A float holds about 16 digits. For more, set a decimal type.
-    - A Delta Lake log is ignored, with a warning, so deleted rows may appear.
+    - A Delta Lake folder is refused, because its files include deleted rows.
 
     **Input**: optional. If the input is not connected, the node reads the file when the flow starts
     and when you click its button. With an empty **File** it reads `msg.filename`, or the content in

@@ -375,7 +375,12 @@ def _reserved() -> frozenset[str]:
     """Return the names that a table must not hide."""
     # These are slow to import.
     from vgd_kernel.features.tables import stored_times
-    from vgd_kernel.features.tables.formats import script_dates, script_reading, script_writing
+    from vgd_kernel.features.tables.formats import (
+        script_dates,
+        script_reading,
+        script_totals,
+        script_writing,
+    )
 
-    modules = script_dates, script_reading, script_writing, stored_times
+    modules = script_dates, script_reading, script_totals, script_writing, stored_times
     return _RESERVED_NAMES.union(*map(vars, modules), pandas_helpers.names())

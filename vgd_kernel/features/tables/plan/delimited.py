@@ -51,8 +51,10 @@ from vgd_kernel.features.tables.formats.script_reading import (
     TEXT_MARKERS,
     TOTAL,
 )
+from vgd_kernel.features.tables.formats.script_totals import total_labels
 from vgd_kernel.features.tables.formats.similar_files import Run, plain_layout, read_similar
 from vgd_kernel.features.tables.formats.sources import Source
+from vgd_kernel.features.tables.formats.subtotals import ANY_TOTAL_WORD, category_warnings
 from vgd_kernel.features.tables.plan.cell_checks import (
     CellChecks,
     float_pattern,
@@ -121,6 +123,9 @@ class _Layout:
             for name, cell in cells.items()
         )
         return f"[{self.separator}]".join(parts) + r"\r?"
+
+    def has_text(self) -> bool:
+        return len(self.markers) < len(self.cells)
 
     def text_marker(self) -> str:
         """Return a regex that finds every regular row with one of the `null_markers` in text."""
@@ -282,7 +287,7 @@ def _texts(starts: Mapping[File, int], layout: _Layout, options: Options) -> Ite
 def _check_file(file: File, excerpt: Source, options: Options, work: Work) -> _CheckedFiles:
     ends = _ends(file.path)
     excerpt.path.write_bytes(ends)
-    reading = read_file(excerpt, options)
+    reading = read_file(excerpt, replace(options, checks_totals=False))
     layout = _layout(reading)
     if trimmed := [name for name, rule in reading.rules.items() if TRIM in rule.steps]:
         reading.notes.remove(change_note("trimmed", trimmed))  # it is made again from all rows
@@ -300,7 +305,8 @@ def _check_file(file: File, excerpt: Source, options: Options, work: Work) -> _C
         raise NotScannedError("the last row is large enough to be a total")
     starts = {file: len(ends) - len(body)}
     checks = CellChecks(reading, options, partial(_texts, starts, layout, options))
-    index, checksum = _check_rows(file, ends[: len(ends) - len(body)], layout, checks, options)
+    header_bytes = ends[: len(ends) - len(body)]
+    index, checksum = _check_rows(file, header_bytes, layout, checks, options, reading.warnings)
     expected = pl.from_pandas(_without_markers(reading.frame, layout))
     if not visible(layout.scan(excerpt.path)).collect().equals(expected):
         raise NotScannedError("some cells need to be converted")
@@ -511,7 +517,12 @@ def _blocks(path: Path, start: int) -> Iterator[bytes]:
 
 
 def _check_rows(
-    file: File, header: bytes, layout: _Layout, checks: CellChecks, options: Options
+    file: File,
+    header: bytes,
+    layout: _Layout,
+    checks: CellChecks,
+    options: Options,
+    warnings: list[str],
 ) -> tuple[list[tuple[int, int]], int]:
     """Match every row, note the gaps, and check the cells.
 
@@ -527,7 +538,7 @@ def _check_rows(
         checksum = zlib.crc32(block[: size - offset], checksum)
         options.progress(f"checking {file.name}: {offset / size:.0%}")
         matches = partial(_has, pattern=rf"\A(?:{layout.row(checks.usual)}\n)*\z")
-        is_usual = False
+        is_usual, shapes = False, block
         if rows and uses_shapes:
             shapes, line_count = distinct_shapes(block)
             uses_shapes = 2 * len(shapes) < len(block)
@@ -545,6 +556,8 @@ def _check_rows(
             checks.learn(table := layout.texts(block).collect())
             layout.learn(table)
             cells = table.lazy()
+        if options.footer_rows != 0 and layout.has_text() and _has(shapes, ANY_TOTAL_WORD):
+            _check_totals(layout.texts(block).collect(), lines, warnings)
         expected_rows = _MARGIN * lines.stop * size / (offset + len(block))
         checks.add(cells, line_count, expected_rows)
         is_sparse = len(layout.gaps) == len(layout.cells)
@@ -552,6 +565,17 @@ def _check_rows(
             raise NotScannedError("there are empty rows")
         index.append((rows + line_count, offset + len(block)))
     return index, checksum
+
+
+def _check_totals(block: pl.DataFrame, lines: range, warnings: list[str]) -> None:
+    """Leave a file with subtotals to the reader, and give its warning of the category "Total"."""
+    cells = block.select(pl.all().str.strip_chars(" ")).to_pandas().astype("str")
+    totals = total_labels(cells)
+    # The name of a first row's group is in the block before.
+    is_subtotal = totals["is_candidate"] | ((totals.index == 0) & ~totals["is_plain"])
+    if is_subtotal.any():
+        raise NotScannedError(f"row {lines[is_subtotal.idxmax()]:,} may be a subtotal")
+    warnings[:] = warnings or category_warnings(totals, lines)
 
 
 def _check_texts(
