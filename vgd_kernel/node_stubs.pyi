@@ -933,12 +933,13 @@ class _SharedMethods:
         columns: int = 2, rows: int = 50, decimal: Literal[".", ","] = ".", pdf: bool = False,
         path: StrPath = "", wait: float | str | timedelta = 30,
         units: Mapping[str, str] | None = None, workbook: StrPath = "", sheets_by: str = "",
-        format_charts: bool = False, password: str | None = None, s3_key_id: str | None = None,
-        s3_secret: str | None = None, description: str | None = None, disabled: bool | None = None,
-        wait_for_inputs: bool | None = None, retries: int | None = None,
-        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        format_charts: bool = False, allow_partial: bool = False, password: str | None = None,
+        s3_key_id: str | None = None, s3_secret: str | None = None, description: str | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Creates a report from the charts, tables, text and numbers that are wired into it.
 

@@ -56,6 +56,10 @@ COPY_ID = "_copyId"
 RUN_IDS = "_stepRuns"
 """The key that identifies the run of each earlier workflow step, by node ID."""
 
+MARKDOWN = "_markdown"
+"""The key in which *template* maps its text to Markdown in which the inserted values are escaped.
+It is set only before a node that ``reads_markdown``, and applies while the payload is that text."""
+
 READ_FROM = "_readFrom"
 """The key in which *read table* repeats ``filename``, so that *write table* does not overwrite that
 file. It is internal, so the debug node omits it."""

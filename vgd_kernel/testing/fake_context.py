@@ -289,6 +289,16 @@ class FakeContext(CooperationMixin):
         """Return only this node, to which no wire leads."""
         return {self.id: UpstreamNode(self.name, None)}
 
+    @property
+    def is_in_batch(self) -> bool:
+        """False: a test sends messages whenever it likes."""
+        return False
+
+    @property
+    def feeds_markdown(self) -> bool:
+        """False: there are no other nodes."""
+        return False
+
     def downstream(self) -> list[Node]:
         """Return nothing: there are no other nodes."""
         return []

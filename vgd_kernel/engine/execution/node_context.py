@@ -29,7 +29,7 @@ from vgd_kernel.engine.execution.run_components import Closer, RunComponents
 from vgd_kernel.engine.execution.sandbox_guard import guard_for
 from vgd_kernel.engine.execution.shared_state import CooperationMixin, OpenQuestions, SharedRunState
 from vgd_kernel.engine.execution.step_inputs import is_step
-from vgd_kernel.engine.execution.upstream import is_working, upstream_of
+from vgd_kernel.engine.execution.upstream import is_in_batch, is_working, upstream_of
 from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.timers import QueuedCall
@@ -283,6 +283,14 @@ class NodeContext(CooperationMixin):
 
     async def run_batch(self, batch: Batch) -> BaseException | None:
         return await self._components.run_batch(self.id, batch)
+
+    @property
+    def is_in_batch(self) -> bool:
+        return is_in_batch(self._components, self.id)
+
+    @property
+    def feeds_markdown(self) -> bool:
+        return self.id in self._components.plan.markdown_sources
 
     @property
     def is_batch_step(self) -> bool:

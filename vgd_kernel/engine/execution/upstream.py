@@ -51,6 +51,14 @@ def upstream_of(components: RunComponents, id: str) -> dict[str, UpstreamNode]:
     return nodes
 
 
+def is_in_batch(components: RunComponents, id: str) -> bool:
+    """Return whether a node is a step of a flow that runs once, or of a running `Batch`."""
+    if id in components.batches:
+        return True
+    is_batch = components.plan.is_batch
+    return is_batch and not _is_fed_by_worker(components, upstream_of(components, id))
+
+
 def _is_fed_by_worker(components: RunComponents, upstream: Upstream) -> bool:
     """Return whether a branch of a deployment may continue a stream from another worker."""
     roots = (node.config for node in upstream.values() if not node.senders)

@@ -18,7 +18,7 @@ from vgd_kernel.engine.planning.batch_steps import BatchSteps, batch_steps
 from vgd_kernel.engine.planning.environment import Environment
 from vgd_kernel.model.catalog.community import Guest
 from vgd_kernel.model.catalog.labels import reported_name
-from vgd_kernel.model.catalog.traits import Traits
+from vgd_kernel.model.catalog.traits import Traits, declares
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.checks.ignored_fields import ignored_fields
 from vgd_kernel.model.checks.secrets import conceal_in_code
@@ -179,6 +179,13 @@ class Plan:
     def batch_steps(self) -> Mapping[str, BatchSteps]:
         """The steps of each source that runs a batch for each event, such as a form."""
         return batch_steps(self.nodes)
+
+    @cached_property
+    def markdown_sources(self) -> frozenset[str]:
+        """The IDs of the nodes that read Markdown, and of those that lead to them."""
+        types = {id: type(node.config) for id, node in self.nodes.items()}
+        readers = [id for id in types if declares(types[id], "reads_markdown")]
+        return frozenset(reachable(readers, lambda id: self.senders.get(id, ())))
 
     def is_batch_step(self, id: str) -> bool:
         return any(id in steps.all for steps in self.batch_steps.values())

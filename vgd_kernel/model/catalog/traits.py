@@ -167,6 +167,11 @@ class Traits:
         """Whether it may pass a table on, for the next node to ask a model about each row."""
         return False
 
+    @property
+    def reads_markdown(self) -> bool:
+        """Whether it shows a text payload as Markdown; see `vgd_kernel.model.message.MARKDOWN`."""
+        return False
+
     def missing_setting(self) -> tuple[str, str] | None:
         """Return the empty field that makes a table step do nothing, and how to fill it in."""
         return None
@@ -200,8 +205,8 @@ for _name in TRAITS:
 
 TypeTrait = Literal[
     "branch_names", "check_note", "comparisons", "copies_table", "is_query", "is_silent",
-    "knows_senders", "may_name_columns", "missing_setting", "reports_load", "starts_traces",
-    "takes_deferred", "writes",
+    "knows_senders", "may_name_columns", "missing_setting", "reads_markdown", "reports_load",
+    "starts_traces", "takes_deferred", "writes",
 ]  # fmt: skip
 """The traits that are looked up on a class."""
 

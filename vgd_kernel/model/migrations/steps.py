@@ -111,5 +111,6 @@ MIGRATIONS = (
             "allowMassDeletion": False,
         },
     ),
+    Migration(2, "report", {"allowPartial": False}),
     Migration(2, "write table", {"removePartitions": False}),
 )

@@ -1,6 +1,7 @@
 """The template node: renders a Mustache template with values from the message."""
 
 import re
+import string
 from collections.abc import Callable, Mapping
 from typing import Annotated, Any, ClassVar, Literal
 
@@ -22,9 +23,11 @@ from vgd_kernel.model.context import DEFAULT_STORE
 from vgd_kernel.model.errors import ExpressionError, ThrownError, explained
 from vgd_kernel.model.fields import AnyChoice, Text, check_input, checked, has_environment
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.message import MARKDOWN
 from vgd_kernel.toolkit.js.libraries import yaml_reader
-from vgd_kernel.toolkit.js.mustache import LookUp, compile_template
-from vgd_kernel.toolkit.js.values import truthy, type_name
+from vgd_kernel.toolkit.js.mustache import LookUp, compile_template, tokenize
+from vgd_kernel.toolkit.js.values import to_text, truthy, type_name
+from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.values.typed_inputs import (
     Put,
     compile_target,
@@ -35,6 +38,8 @@ from vgd_kernel.toolkit.values.typed_inputs import (
 )
 
 _CONTEXT = re.compile(r"(flow|global)(\[(\w+)\])?\.(.+)")
+
+_MARKUP = re.compile(rf"[{re.escape(string.punctuation)}\t\n\r]|^ | $")
 
 Render = Callable[[Message], Any]
 
@@ -147,11 +152,22 @@ class Template(Node):
         json, plain = self.output == "json", self.syntax != "mustache"
         render = renderer(self.template, ctx, json=json, plain=plain)
         plainly = own and self.output == "str" and self.fieldType == "msg"
+        inner = platform(ctx)
+
+        def note_markdown(msg: Message, template: Any, text: Any) -> None:
+            if not plain and self.output == "str" and isinstance(template, str):
+                escaped = _markdown(template, msg, ctx)
+                if escaped != text:
+                    msg[MARKDOWN] = {text: escaped}
+
         if plainly and is_plain_property(self.field):
             field = self.field
 
             def receive_text(msg: Message) -> None:
-                msg[field] = render(msg)
+                text = render(msg)
+                if inner.feeds_markdown:
+                    note_markdown(msg, self.template, text)
+                msg[field] = text
                 send(msg)
 
             return receive_text
@@ -159,7 +175,10 @@ class Template(Node):
             store = plain_errors(compile_target(self.field, "msg", ctx))
 
             def receive_text_deep(msg: Message) -> None:
-                store(msg, render(msg))
+                text = render(msg)
+                if inner.feeds_markdown:
+                    note_markdown(msg, self.template, text)
+                store(msg, text)
                 send(msg)
 
             return receive_text_deep
@@ -169,6 +188,8 @@ class Template(Node):
                 text = render(msg)
             else:
                 text = renderer(msg["template"], ctx, json=json, plain=plain)(msg)
+            if inner.feeds_markdown:
+                note_markdown(msg, self.template or msg.get("template"), text)
             if put(msg, read(text)):
                 send(msg)
 
@@ -210,6 +231,17 @@ def renderer(template: Any, ctx: Context, *, json: bool, plain: bool) -> Render:
         return compile_template(template, _look_up(ctx), json=json)
     except ExpressionError as error:
         return raising(error)
+
+
+def _markdown(template: str, msg: Message, ctx: Context) -> str:
+    """Render a template with character references for all that is markup in a ``{{value}}``."""
+    escaped_names = {name for kind, name in tokenize(template) if kind == "name"}
+
+    def write(name: str, value: Any) -> str:
+        text = "" if value is None or value is UNDEFINED else to_text(value)
+        return _MARKUP.sub(lambda x: f"&#{ord(x[0])};", text) if name in escaped_names else text
+
+    return compile_template(template, _look_up(ctx), write=write)(msg)
 
 
 def plain_errors(call: Callable[..., Any]) -> Callable[..., Any]:

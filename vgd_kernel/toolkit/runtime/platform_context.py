@@ -144,6 +144,14 @@ class PlatformContext(Context, Protocol):
         """
 
     @property
+    def is_in_batch(self) -> bool:
+        """Whether this node's flow runs once, or the node is a step of a running `run_batch`."""
+
+    @property
+    def feeds_markdown(self) -> bool:
+        """Whether this node leads to one that ``reads_markdown``. It is cheap to ask."""
+
+    @property
     def is_batch_step(self) -> bool:
         """Whether this node is a step of some node's `run_batch`."""
 

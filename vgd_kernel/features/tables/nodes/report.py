@@ -50,6 +50,7 @@ from vgd_kernel.model.message import SENDER, step_results
 from vgd_kernel.nodes.storage._files import located
 from vgd_kernel.toolkit.python.libraries import import_failure, import_in_background
 from vgd_kernel.toolkit.runtime.append_log import recorder_of
+from vgd_kernel.toolkit.runtime.branches import leading_to
 from vgd_kernel.toolkit.runtime.folders import default_file
 from vgd_kernel.toolkit.runtime.path_templates import expand_path
 from vgd_kernel.toolkit.runtime.platform_context import platform
@@ -77,6 +78,7 @@ class Report(BucketNode, PageNode):
     `{date-1mo:%B %Y}`.
 
     **Input**: in `payload` a chart from a *plot* node or Plotly, a table, Markdown, or a number.
+    A value that a *template* inserts with `{{name}}` is shown as it is, and not as Markdown.
     Sections are in the order of their nodes on the canvas, from top to bottom, unless the code sets
     `order`. A table gets the name of its node, or `topic`, as its title. Numbers, and tables of one
     row of numbers, appear first. The `warnings` of *read table* are printed on the page.
@@ -96,7 +98,9 @@ class Report(BucketNode, PageNode):
     step fails if the existing workbook has a sheet that this report did not write.
 
     The page is written when every wire has delivered its section (up to 100 sections). If a section
-    is still missing after the **Wait** time, the page reports that.
+    is still missing after the **Wait** time, the page reports that. In a flow that runs once, and
+    after a form, it waits for slow steps too. If one of them fails, nothing is written or sent,
+    unless you turn on **Allow a partial report**.
 
     With a **URL** such as `/line-1`, it is a live page of the latest message from each node and
     topic. `msg.unit` is a number's unit. Other machines need a **Password** or **Public**. A file
@@ -149,6 +153,7 @@ class Report(BucketNode, PageNode):
             "public": hint(section="Live page"),
             "units": hint(widget="pairs", section="Messages"),
             "wait": hint(section="Messages"),
+            "allowPartial": hint(section="Messages"),
             **S3_FORM,
         },
         roles=("combines inputs",),
@@ -167,6 +172,7 @@ class Report(BucketNode, PageNode):
     is_repeatable: ClassVar[bool] = True
     matches_ids: ClassVar[bool] = True
     knows_senders: ClassVar[bool] = True
+    reads_markdown: ClassVar[bool] = True
     free_text_fields: ClassVar[Sequence[str]] = ("title",)
 
     text: Text = code_field(title="Introduction", language="markdown")
@@ -206,6 +212,13 @@ class Report(BucketNode, PageNode):
         alias="formatCharts",
         title="Format charts too",
         description="The charts on the page use the column formats. A workbook's always do.",
+    )
+
+    allow_partial: bool = Field(
+        default=False,
+        alias="allowPartial",
+        title="Allow a partial report",
+        description="Write and send it even if a step before it has failed.",
     )
 
     @field_validator("workbook")
@@ -338,7 +351,8 @@ class SectionCollector:
     """Collects the sections of one report node, and writes its page.
 
     A round is complete when every connected node has sent a section. If the wait times out first,
-    the page reuses sections of the previous round and shows a warning.
+    the page reuses sections of the previous round and shows a warning. In a batch, a failed input
+    holds back the page until that input has sent again.
     """
 
     def __init__(self, node: Report, ctx: Context) -> None:
@@ -353,12 +367,17 @@ class SectionCollector:
         self._round = ""
         self._steps: Message = {}
         self._counts: dict[tuple[str, ...], int] = {}
+        self._failed: dict[str, str] = {}  # the failed node, by the sender that it leads to
+        self._is_failing = False  # the batch with that failure is still running
+        self._ctx.on_any_error(self._note_error)
 
     async def take(self, msg: Message) -> None:
         if "reset" in msg:
             self._older, self._fresh = {}, {}
             return
         sender = str(msg.pop(SENDER, ""))
+        if not self._is_failing or "error" in msg:  # a catch branch takes the failed one's place
+            self._failed.pop(sender, None)
         name = dict(self._ctx.senders).get(sender, "")
         roles = self._roles_of(sender, msg)
         async with self._lock:
@@ -376,7 +395,7 @@ class SectionCollector:
         if self._timer is None or not (silent or self._is_complete):  # a stream never postpones it
             self._stop_timer()
             self._is_complete = not silent
-            delay_s = self._node.wait if silent else SETTLE_S
+            delay_s = self._node.wait if silent and not self._failed_node() else SETTLE_S
             self._timer = self._ctx.after(delay_s, self._end_wait, msg)
 
     def _roles_of(self, sender: str, msg: Message) -> ColumnRoles | None:
@@ -385,14 +404,44 @@ class SectionCollector:
             return None
         return input_roles(self._ctx).get(sender)
 
-    def _end_wait(self, last: Message) -> None:
-        """Publish the page, unless a submission's slow step may still send its section."""
+    def _note_error(self, node: str, msg: Message | None) -> None:
         ctx = self._ctx
-        may_wait = ctx.batch is not None and not self._is_complete
+        if self._node.allow_partial or node == ctx.id or not ctx.is_in_batch:
+            return
+        upstream = ctx.upstream()
+        if senders := [id for id in upstream[ctx.id].senders if node in leading_to(upstream, id)]:
+            self._failed |= dict.fromkeys(senders, node)
+            self._is_failing = True
+            self._stop_timer()
+            self._timer = ctx.after(SETTLE_S, self._end_wait, {"_msgid": (msg or {}).get("_msgid")})
+
+    def _failed_node(self) -> str:
+        """Return a node of a batch that has failed or could not start, or an empty string."""
+        if self._node.allow_partial or not self._ctx.is_in_batch:
+            return ""
+        upstream = self._ctx.upstream()
+        failed = (id for id in upstream if upstream[id].is_left_out or id in self._failed.values())
+        return next(failed, "")
+
+    def _end_wait(self, last: Message) -> None:
+        self._ctx.spawn(self._end_round(last))  # to `is_working`, a firing timer is queued work
+
+    async def _end_round(self, last: Message) -> None:
+        """Publish the page, unless a batch's step may still send its section, or has failed."""
+        ctx = self._ctx
+        may_wait = (self._is_failing or not self._is_complete) and ctx.is_in_batch
         if may_wait and ctx.is_working(ctx.upstream().keys() - {ctx.id}):
+            self._stop_timer()
             self._timer = ctx.after(SETTLE_S, self._end_wait, last)
+            return
+        self._is_failing = False
+        if failed := self._failed_node():
+            self._stop_timer()
+            self._older, self._fresh = self._older | self._fresh, {}
+            ctx.status("grey", "ring", "not run: an earlier node failed")
+            ctx.log(f'This step did not run, because "{ctx.label_of(failed)}" failed.')
         else:
-            ctx.spawn(self._publish(last))
+            await self._publish(last)
 
     def _stop_timer(self) -> None:
         if self._timer is not None:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from functools import cache
-from html import escape
+from html import escape, unescape
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from vgd_kernel.features.tables.charts.figure import COLORS
@@ -44,7 +45,12 @@ class Layout(NamedTuple):
 
 def markdown(text: str) -> str:
     """Render Markdown as HTML, with raw HTML escaped and images disabled."""
-    return str(_markdown_parser().render(text))
+    parser = _markdown_parser()
+    tokens = parser.parse(text)
+    for token in (each for block in tokens for each in (block, *(block.children or ()))):
+        if token.tag == "code":  # Markdown leaves the references there, as in a template's values
+            token.content = re.sub(r"&#\d+;", lambda match: unescape(match[0]), token.content)
+    return str(parser.renderer.render(tokens, parser.options, {}))
 
 
 @cache

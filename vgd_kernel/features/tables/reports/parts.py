@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.message import MARKDOWN
 from vgd_kernel.toolkit.runtime.path_templates import expand_text_dates
 from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.security.redaction import redact
@@ -90,6 +91,8 @@ def part_of(
     if node.url and isinstance(msg.get("unit"), str):
         units = {title: msg["unit"], **units}
     payload = msg.get("payload")
+    if isinstance(payload, str) and isinstance(escaped := msg.get(MARKDOWN), dict):
+        payload = escaped.get(payload, payload)
     formats = {row.column: row for row in node.formats if row.column}
     printed_columns = sys.maxsize if node.pdf else _PRINTED_COLUMNS
     tiles, table = section_of(
