@@ -66,11 +66,16 @@ NO_COLUMNS = (
 )
 
 
+NO_RECORD = "sql-message-ids"
+"""The code of the error if the account cannot keep the table of message IDs."""
+
+
 class SqlError(FlowError):
     """A database operation failed.
 
     Attributes:
-        code: ``sql``, ``sql-read-only``, ``sql-rows``, ``sql-time`` or ``sql-unreachable``.
+        code: ``sql``, ``sql-read-only``, ``sql-rows``, ``sql-time``, ``sql-unreachable`` or
+            `NO_RECORD`.
         is_undefined: The SQL names a table or another object that the database lacks.
         fault: Whether the row or the server is the cause, or the outcome is unknown.
         state: The server's state, if that is the cause.

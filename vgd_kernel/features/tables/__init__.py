@@ -57,6 +57,7 @@ FEATURE = Feature(
         "reports.pages.page_node",
         "reports.pages.shell",
         "reports.pdf",
+        "row_hashes",
         "steps.frames",
         "steps.matcher",
         "steps.step",

@@ -26,6 +26,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import Browse, hint
+from vgd_kernel.nodes.storage._appends import FileAppends
 from vgd_kernel.nodes.storage._files import (
     ENCODING_HINT,
     FILENAME_TYPES,
@@ -37,7 +38,7 @@ from vgd_kernel.nodes.storage._files import (
     located,
 )
 from vgd_kernel.toolkit.js.values import to_json_text, to_text, type_name
-from vgd_kernel.toolkit.runtime.append_log import recorder_of
+from vgd_kernel.toolkit.runtime.append_log import job_log, recorder_of
 from vgd_kernel.toolkit.runtime.buffering import Release
 from vgd_kernel.toolkit.runtime.folders import Input, inputs_named
 from vgd_kernel.toolkit.runtime.platform_context import platform
@@ -140,10 +141,14 @@ class File(Node):
 
         recorder = recorder_of(ctx)
         mode = {"false": "append", "delete": "drop"}.get(self.overwriteFile, "replace")
+        appends = FileAppends(ctx, log) if mode == "append" and (log := job_log(ctx)) else None
 
-        def change(name: str, data: bytes = b"") -> None:
+        def change(msg: Message, name: str, data: bytes = b"") -> None:
             path = place(name)
-            _delete(path) if mode == "drop" else self._write(path, data)
+            if appends:
+                appends.once(msg, Path(path).absolute(), data, partial(self._write, path, data))
+            else:
+                _delete(path) if mode == "drop" else self._write(path, data)
             if recorder:
                 recorder.wrote(path, mode)
 
@@ -153,11 +158,11 @@ class File(Node):
                 ctx.log("No filename specified", level="warn", msg=msg)
                 return None
             if self.overwriteFile == "delete":
-                return partial(change, name)
+                return partial(change, msg, name)
             if msg.get("payload", UNDEFINED) is UNDEFINED:
                 return None
             data = self._data(msg)
-            return partial(change, name, data)
+            return partial(change, msg, name, data)
 
         fixed = self.filenameType in ("str", "env")
         return FileQueue(ctx, prepare, stays_open=fixed).receive

@@ -12,6 +12,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import asdict, field, replace
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
@@ -19,6 +20,7 @@ from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.message import Message
+from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.security.redaction import redact
 
 if TYPE_CHECKING:
@@ -139,10 +141,14 @@ class AppendLog:
             if self._file is not None:
                 store(self._file, [write])
 
-    def withdraw(self, write: Write) -> None:
-        """Record for later attempts that a write which was added in advance has not happened."""
+    def announce(self, write: Write) -> None:
+        """Record a write before it begins, only for the later attempts of a job's run."""
         if self._file is not None:
-            store(self._file, [replace(write, rows=_WITHDRAWN)])
+            store(self._file, [write])
+
+    def withdraw(self, write: Write) -> None:
+        """Hide an entry that was made in advance from later attempts."""
+        self.announce(replace(write, rows=_WITHDRAWN))
 
     def begin_append(
         self, step: str, target: str, *, is_guarded: bool, is_doubled: bool = False
@@ -150,9 +156,9 @@ class AppendLog:
         """Record an `Append` before it begins; return what to call if it adds no rows."""
         guard, doubt = "guarded" if is_guarded else "unguarded", "doubled" if is_doubled else ""
         key = step, target, guard + doubt
-        if key not in self._notes and self._file is not None:  # a stream needs only one entry
+        if key not in self._notes and self.is_job:  # a stream needs only one entry
             note = Write("", _APPEND + step, target, guard, guard, doubt, is_nested=self.is_nested)
-            store(self._file, [self._notes.setdefault(key, note)])
+            self.announce(self._notes.setdefault(key, note))
         self._note_users[key] += 1
 
         def withdraw() -> None:
@@ -190,6 +196,26 @@ class AppendLog:
         ]
 
 
+def job_log(ctx: Context) -> AppendLog | None:
+    """Return the log of the job's run that a node belongs to, if any."""
+    with contextlib.suppress(PlatformError, KeyError):  # the run has no log
+        if (log := ctx.service(AppendLog)).is_job:
+            return log
+    return None
+
+
+def event_test(ctx: Context) -> Callable[[Message], bool]:
+    """Return a test of whether a node's message is from a listener, and so new in each attempt."""
+    own = platform(ctx)
+
+    @cache
+    def follows_listener() -> bool:
+        sources = (node.config for node in own.upstream().values() if not node.senders)
+        return any(source and source.listens_or_repeats() for source in sources)
+
+    return lambda msg: follows_listener() and msg.get("_msgid") != own.run_id[:16]
+
+
 def run_appends(file: Path) -> list[Append]:
     """Return the appends in a run's log, with those of the runs that it continues. It blocks."""
     notes: dict[tuple[str, str], list[Write]] = {}
@@ -214,13 +240,12 @@ def joined_warnings(lines: str) -> str:
 
 def warn_of_repeat(ctx: Context, effect: str) -> None:
     """Record a node's lasting effect in a job; warn if an earlier attempt had one too."""
-    with contextlib.suppress(PlatformError, KeyError):  # the run has no log
-        if (log := ctx.service(AppendLog)).is_job and ctx.id not in log.noted:
-            log.noted.add(ctx.id)
-            if log.is_incomplete or any(write.node == ctx.id for write in log.unmatched):
-                log.add_warning(text := f"An earlier attempt may have {effect}.")
-                ctx.log(text, level="warn")
-            log.add(Write(ctx.id, f"node:{ctx.id}", "", "unknown", "", "", is_nested=log.is_nested))
+    if (log := job_log(ctx)) and ctx.id not in log.noted:
+        log.noted.add(ctx.id)
+        if log.is_incomplete or any(write.node == ctx.id for write in log.unmatched):
+            log.add_warning(text := f"An earlier attempt may have {effect}.")
+            ctx.log(text, level="warn")
+        log.add(Write(ctx.id, f"node:{ctx.id}", "", "unknown", "", "", is_nested=log.is_nested))
 
 
 class DatasetRecorders(Protocol):

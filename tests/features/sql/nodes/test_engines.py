@@ -620,7 +620,8 @@ def test_a_retry_that_adds_rows_again_warns(desk, tmp_path, monkeypatch, first):
     monkeypatch.setenv(APPENDS_VARIABLE, str(tmp_path / APPENDS))
     for is_retry in (False, True):
         store(tmp_path / APPENDS, [None])
-        warnings = warnings_of(desk, f"{first} INSERT INTO @ (id) SELECT count(*) FROM @")[1]
+        query = f"{first} INSERT INTO @ (id) SELECT count(*) FROM @ RETURNING id"
+        warnings = warnings_of(desk, query)[1]
         assert len(warnings) == (is_retry and not first)
         assert warning_of(tmp_path) == "".join(warnings)
 
@@ -733,7 +734,12 @@ def test_a_repeated_write_warns_unless_it_is_harmless(desk, tmp_path, monkeypatc
         ("INSERT OR IGNORE INTO days VALUES (2)", "", [1], ""),
         ("UPDATE @ SET id = 0", "", [0, 1], "may have added the same"),
         ("DELETE FROM days; INSERT INTO days VALUES (1)", "", [1], "no rows are missing"),
-        ("INSERT INTO days VALUES (NULL)", "INSERT INTO @ SELECT * FROM days", [1], "no rows are"),
+        (
+            "INSERT OR IGNORE INTO days VALUES (NULL)",
+            "INSERT INTO @ SELECT * FROM days",
+            [1],
+            "no rows are",
+        ),
     ],
 )
 @pytest.mark.exhaustive

@@ -2,6 +2,7 @@
 
 import contextlib
 import re
+import secrets
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
@@ -16,6 +17,7 @@ from vgd_kernel.features.sql.drivers.waits import Waits
 from vgd_kernel.features.sql.model import (
     GROUP_EXTRA_S,
     NO_COLUMNS,
+    NO_RECORD,
     BulkError,
     Database,
     Result,
@@ -437,20 +439,28 @@ class Session:
         return id is None or self._execute(_ADD_ID, id, int(time.time())).changed > 0
 
     def _prepare_ids(self) -> None:
-        """Create the table of message ids, and delete the old ones."""
+        """Create the table of message ids, and delete the old ones.
+
+        Raises:
+            SqlError: With the code `NO_RECORD` if the database refuses that.
+        """
         for is_last in (False, True):  # two nodes may create it at the same time
             commit = False
             try:
                 self._driver.begin(only_reads=False)
                 try:
                     self._execute(_CREATE_IDS)
+                    self._execute(_ADD_ID, secrets.token_hex(16), 0)  # to try the privilege
                     self._execute(_DELETE_IDS, int(time.time() - ID_RETENTION_S))
                     commit = True
                 finally:
                     self._driver.end(commit=commit)
                 break
-            except Exception:
+            except Exception as error:
                 if is_last:
+                    cause = self._explained(error)
+                    if isinstance(cause, SqlError) and (cause.fault, cause.code) == ("row", "sql"):
+                        raise SqlError(str(cause), NO_RECORD) from None
                     raise
                 time.sleep(0.2)
         self._prune_at_s = time.monotonic() + PRUNE_EVERY_S

@@ -113,9 +113,13 @@ class Sql(NodeWithCredentials):
     node records each `_msgid` in the table `vgd_message_ids`, in the message's own transaction, for
     30 days. A duplicate is not written; it is sent on without rows and with `msg.sql.repeat`. This
     works in SQLite, DuckDB and PostgreSQL. If a message takes several branches to this node, each
-    copy is written once. A retry from *catch* is the same copy. A job's retry skips what an earlier
-    attempt wrote, even if you have deleted it. It runs the SQL again if that returns or deletes
-    rows, or if another *sql* node updates or deletes rows of its table.
+    copy is written once. A retry from *catch* is the same copy.
+
+    **A job's retry** skips the appends that an earlier attempt committed, even if you have deleted
+    their rows. It uses that table also without **Exactly once**, which extends this to other
+    writes. The SQL runs again if it returns or deletes rows, or if another *sql* node has updated
+    or deleted rows of its table before it. If the database or the account cannot keep the table,
+    the node appends anyway, and the job does not repeat that run by itself.
 
     **Numbers and times**: a selected sum or average that is very close to a number with up to six
     decimal places is rounded to it. Date functions use the incoming table's time zone if it has

@@ -138,9 +138,10 @@ class SqlDatasets:
         has_run = results is None or not all(each.is_repeat for each in results)
         for dataset, target in plan.writes.items():
             mode, source = target.mode, target.source
-            rows, changed = await self._counts(target, results) if has_run else (0, 0)
-            # CREATE … IF NOT EXISTS runs before every load, and rarely does anything
-            is_changed = has_run and mode != "create" and changes_data(mode, changed)
+            rows, changed = await self._counts(target, results) if has_run else (0, None)
+            # CREATE … IF NOT EXISTS runs before every load, and rarely does anything. A skipped
+            # write counts, since the attempt that committed it may have been killed right then.
+            is_changed = mode != "create" and changes_data(mode, changed)
             details = {"tables": source.tables, "unknown": source.unknown}
             details["files"] = await self._stamps([dataset])
             add(dataset, "write", ended_s, rows=rows, mode=mode, is_changed=is_changed, **details)

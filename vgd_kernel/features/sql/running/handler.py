@@ -11,7 +11,7 @@ from itertools import compress, takewhile
 from typing import TYPE_CHECKING, Any, Literal, cast
 
 from vgd_kernel.features.sql.drivers.grouping import can_group, is_one_row
-from vgd_kernel.features.sql.model import Arguments, AskModel, Database, Result, SqlError
+from vgd_kernel.features.sql.model import NO_RECORD, Arguments, AskModel, Database, Result, SqlError
 from vgd_kernel.features.sql.running.attempts import Attempts
 from vgd_kernel.features.sql.running.batches import Batches
 from vgd_kernel.features.sql.running.empty_tables import as_blank, has_unknown_columns
@@ -32,11 +32,10 @@ from vgd_kernel.features.tables.json_columns import notes_in
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError, VgdError
-from vgd_kernel.model.message import POSTPONED, SENDER, copy_id
+from vgd_kernel.model.message import POSTPONED, SENDER
 from vgd_kernel.toolkit.llm.models import EmbeddingChoice, chat_client
 from vgd_kernel.toolkit.python.code_analysis import quoted_paths
 from vgd_kernel.toolkit.runtime.append_log import recorder_of
-from vgd_kernel.toolkit.runtime.buffering import derived_id
 from vgd_kernel.toolkit.runtime.circuits import Attempt, Circuits
 from vgd_kernel.toolkit.runtime.folders import folder_of
 from vgd_kernel.toolkit.runtime.platform_context import platform
@@ -51,6 +50,7 @@ if TYPE_CHECKING:
 Outcome = Result | Exception
 
 _LAST_PART = "Each part of the sequence replaces the table, so only the last remains. Join them."
+_NO_RECORD = "Cannot record its appends in vgd_message_ids, so a retry cannot skip them: {}"
 _LOCAL_TIME = (
     'Column "{name}" has no time zone, so "{type}" takes it as this machine\'s local time, and may '
     "shift it to UTC. To send its clock time, CAST it AS TEXT (in MariaDB, AS CHAR)."
@@ -200,7 +200,10 @@ class Handler:
         for text in result.notes:
             self._log_once(text, "info")
         is_load = not (result.columns or is_blank) and (node.table or is_table(msg.get("payload")))
-        if is_load and result.changed != self._shown_count:  # its output has no rows to count
+        if result.is_repeat and self._attempts.is_recording:
+            self._shown_count = -1
+            self._ctx.status("green", "dot", "already written")
+        elif is_load and result.changed != self._shown_count:  # its output has no rows to count
             self._shown_count = result.changed
             rows = "row" if result.changed == 1 else "rows"
             self._ctx.status("green", "dot", f"{result.changed:,} {rows} written")
@@ -210,7 +213,7 @@ class Handler:
             msg["sql"]["json"] = result.json_notes
         if is_blank:
             msg["sql"][UNKNOWN_COLUMNS] = True
-        if node.exactly_once:
+        if node.exactly_once or result.is_repeat:
             msg["sql"]["repeat"] = result.is_repeat
         return msg
 
@@ -258,7 +261,7 @@ class Handler:
 
     async def _run(self, msgs: Sequence[Message]) -> Sequence[Outcome]:
         sql, database, connection = self._sql, self._database, self._connection
-        values = []
+        attempts, values = self._attempts, []
         async with self._in_order:
             # in the lock, or a newcomer could pass those that are waking
             await self._is_checked.wait()
@@ -267,24 +270,23 @@ class Handler:
                 keys = await self._deletions.source_keys(msg, payload) if self._deletions else ()
                 params = msg.get("params", payload)
                 values.append(Arguments(params, payload, bool(self._inputs), keys, notes_in(msg)))
-            ids = [_write_id(self._ctx, msg) for msg in msgs] if self._node.exactly_once else []
-            ids = await self._attempts.before(connection, values, ids)
-        outcomes: Sequence[Outcome]
-        if self._increments:
-            run = partial(run_script, connection, database, values=values, ids=ids)
-            outcomes = [await self._increments.read(values[0], run)]
-        elif self._deletions:  # a pipeline writes only the row itself
-            outcomes = await connection.run(sql, values, ids)
-        elif self._node.transaction == "message" and (values[1:] or is_one_row(values[0].payload)):
-            outcomes = await connection.run_each(sql, values, ids)
-        else:
-            outcomes = await run_script(connection, database, sql, values, ids)
+            once = self._node.exactly_once
+            transaction = await attempts.before(connection, msgs, values, is_exactly_once=once)
+        try:
+            outcomes = await self._execute(values, transaction.ids)
+        except Exception as error:
+            attempts.after(transaction, [error] * len(values))
+            if once or not (isinstance(error, SqlError) and error.code == NO_RECORD):
+                raise
+            attempts.can_record = False
+            self._log_once(_NO_RECORD.format(error), "info")
+            return await self._run(msgs)
+        attempts.after(transaction, outcomes)
         results = [each for each in outcomes if isinstance(each, Result)]
         if not results:
             return outcomes
         has_result = [isinstance(each, Result) for each in outcomes]
         values = list(compress(values, has_result))
-        self._attempts.after(list(compress(ids, has_result)), results)
         for result in results:
             copied = result.json_warnings if self._is_copied() else ()
             texts = [text for text in result.warnings if text not in copied]
@@ -296,6 +298,17 @@ class Handler:
         if database.table and any(each.changed for each in results):
             self._warn(*await self._losses(values, results[-1].schema))
         return outcomes
+
+    async def _execute(self, values: Sequence[Arguments], ids: Sequence[str]) -> Sequence[Outcome]:
+        sql, database, connection = self._sql, self._database, self._connection
+        if self._increments:
+            run = partial(run_script, connection, database, values=values, ids=ids)
+            return [await self._increments.read(values[0], run)]
+        if self._deletions:  # a pipeline writes only the row itself
+            return await connection.run(sql, values, ids)
+        if self._node.transaction == "message" and (values[1:] or is_one_row(values[0].payload)):
+            return await connection.run_each(sql, values, ids)
+        return await run_script(connection, database, sql, values, ids)
 
     async def _losses(self, values: Sequence[Arguments], schema: int) -> list[str]:
         """Return the warnings about the values that *Write to table* has changed."""
@@ -352,13 +365,6 @@ def _database_of(node: Sql, ctx: Context, policy: Policy) -> Database:
         if (deliveries := platform(ctx).deliveries) is not None:
             deliveries.use_stable_ids()
     return database
-
-
-def _write_id(ctx: Context, msg: Message) -> str:
-    """Return the ID that *Exactly once* records. Databases store it, so it must never change."""
-    id = copy_id(msg) if msg.get("_msgid") else ctx.new_id()
-    parts = ctx.id, msg.get(SENDER, ""), id
-    return derived_id(*parts) + derived_id(*reversed(parts))
 
 
 def _json_writer(ctx: Context) -> str:

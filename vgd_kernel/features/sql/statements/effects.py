@@ -3,8 +3,10 @@
 A statement that cannot be parsed may write, unless it is a query without any keyword that writes.
 """
 
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
+from functools import partial
 from itertools import pairwise
 from pathlib import PurePath
 
@@ -26,16 +28,19 @@ _REPEATABLE = frozenset({
 _COUNTED = frozenset({"insert", "replace", "update", "delete", "merge"})
 _WRITING = _COUNTED | {"alter", "create", "drop", "rename", "truncate"}
 LASTING = _WRITING | {"call", "copy", "do"}
+_BY_KEY = frozenset({"conflict", "duplicate", "ignore", "replace"})
+_DEFAULT_SCHEMA = re.compile(r"^(main|public|dbo)\.")
 ANY_TABLE = "*"
 """Stands for the table of a statement that cannot be parsed."""
 
 
 @dataclass(slots=True)
 class Effects:
-    """The changes that a script may make. Names are lowercase and unqualified.
+    """The changes that a script may make. Names are lowercase, with their schema if it is given.
 
     Attributes:
         written: The tables that it inserts into or updates.
+        appended: The lasting ones that it adds rows to, whatever their keys.
         updated: Those in which it changes existing rows.
         deleted: The tables that it removes rows from.
         emptied: Those that lose all rows.
@@ -47,6 +52,7 @@ class Effects:
     """
 
     written: set[str] = field(default_factory=set)
+    appended: set[str] = field(default_factory=set)
     updated: set[str] = field(default_factory=set)
     deleted: set[str] = field(default_factory=set)
     emptied: set[str] = field(default_factory=set)
@@ -92,8 +98,10 @@ def effects_of(sql: str, database: Database) -> Effects:
     for statement in parse_script(setup, dialect).statements:
         _add_removals(effects, statement, dialect)
     if database.table:
-        effects.written = {_logged(database.table.rpartition(".")[2])}
-        effects.adds = database.if_exists == "append"
+        effects.written = {_logged(database.table)}
+        if database.if_exists == "append":
+            effects.appended |= effects.written
+            effects.adds = True
         if database.if_exists == "upsert":
             effects.updated |= effects.written
             effects.alters = True
@@ -110,12 +118,34 @@ def effects_of(sql: str, database: Database) -> Effects:
         if not statement.is_query:
             _add_removals(effects, statement, dialect)
             _add_writes(effects, statement, dialect)
+    statements = *parse_script(database.setup, dialect).statements, *script.statements
+    temporary = {_subject(x, dialect) for x in statements if created_kind(x, dialect) == "temp"}
+    effects.appended = {x for x in effects.appended if x.rpartition(".")[2] not in temporary}
     return effects
 
 
-def _logged(table: str) -> str:
+def _logged(table: exp.Table | str | None) -> str:
     """Return a table's name as the log of a job's run has it."""
-    return table.lower().replace(" ", "_")
+    if isinstance(table, exp.Table):
+        table = f"{table.db}.{table.name}".removeprefix(".")
+    return (table or "").lower().replace(" ", "_")
+
+
+def is_same_table(one: str, other: str) -> bool:
+    """Return whether two names in `Effects` differ at most by a default schema."""
+    return one != ANY_TABLE and len({_DEFAULT_SCHEMA.sub("", x) for x in (one, other)}) == 1
+
+
+def may_be_same_table(one: str, other: str) -> bool:
+    """Return whether two names in `Effects` are one table under some search path."""
+    shorter, longer = sorted((one, other), key=len)
+    return ANY_TABLE in (one, other) or f".{longer}".endswith(f".{shorter}")
+
+
+def _subject(statement: Statement, dialect: str) -> str:
+    tree = tree_of(statement, dialect)
+    table = tree and (target_table(tree) or tree.find(exp.Table))
+    return table.name.lower() if table else ""
 
 
 def created_kind(statement: Statement, dialect: str) -> str:
@@ -128,12 +158,7 @@ def created_kind(statement: Statement, dialect: str) -> str:
 
 def session_part(setup: Script) -> Script:
     """Return the statements of a setup whose effect ends with the connection."""
-
-    def subject(statement: Statement) -> str:
-        tree = tree_of(statement, setup.dialect)
-        table = tree and (target_table(tree) or tree.find(exp.Table))
-        return table.name.lower() if table else ""
-
+    subject = partial(_subject, dialect=setup.dialect)
     creators = [x for x in setup.statements if created_kind(x, setup.dialect) == "temp"]
     temporary = set(map(subject, creators)) - {""}
     statements = tuple(
@@ -159,13 +184,13 @@ def _add_removals(effects: Effects, statement: Statement, dialect: str) -> None:
         return
     is_table = tree.args.get("kind") == "TABLE"
     if isinstance(tree, exp.TruncateTable) or (is_table and isinstance(tree, exp.Drop)):
-        effects.emptied.update(_logged(table.name) for table in tree.find_all(exp.Table))
+        effects.emptied.update(_logged(table) for table in tree.find_all(exp.Table))
     elif is_table and tree.args.get("replace"):
-        effects.emptied.add(_logged(target_name(tree)))
+        effects.emptied.add(_logged(target_table(tree)))
     for delete in tree.find_all(exp.Delete):
         is_partial = any(map(delete.args.get, ("where", "using", "limit", "tables")))
         tables = effects.deleted if is_partial else effects.emptied
-        tables.add(_logged(target_name(delete)))
+        tables.add(_logged(target_table(delete)))
     effects.deleted |= effects.emptied
     effects.alters |= bool(effects.deleted)
 
@@ -181,6 +206,8 @@ def _add_writes(effects: Effects, statement: Statement, dialect: str) -> None:
         effects.is_opaque |= statement.verb not in ("show", "pragma")
         if statement.verb in _COUNTED:
             effects.written.add(ANY_TABLE)
+        if statement.verb == "insert" and _BY_KEY.isdisjoint(words_of(statement.text, dialect)):
+            effects.appended.add(ANY_TABLE)
         return
     changes = _row_changes(tree)
     if changes or not statement.may_only_read:
@@ -189,11 +216,20 @@ def _add_writes(effects: Effects, statement: Statement, dialect: str) -> None:
         effects.adds |= not _is_idempotent(change)
         if isinstance(change, exp.Delete):
             continue
-        effects.written.add(table := _logged(target_name(change)))
+        effects.written.add(table := _logged(target_table(change)))
+        if _is_plain_insert(change):
+            effects.appended.add(table)
         replaces = change.text("alternative").upper() == "REPLACE"
         if replaces or isinstance(change, exp.Merge) or any(assignments(change)):
             effects.updated.add(table)
             effects.alters = True
+
+
+def _is_plain_insert(change: exp.Expr) -> bool:
+    """Return whether a change inserts rows without a rule for those that exist."""
+    has_rule = change.args.get("conflict") or change.args.get("ignore")
+    has_rule = has_rule or change.text("alternative").upper() in ("IGNORE", "REPLACE")
+    return isinstance(change, exp.Insert) and not (has_rule or change.find_ancestor(exp.Merge))
 
 
 def _is_idempotent(change: exp.Expr) -> bool:

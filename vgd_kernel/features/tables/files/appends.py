@@ -6,11 +6,15 @@ import asyncio
 import contextlib
 import hashlib
 import threading
-from collections.abc import Awaitable, Callable
+import time
+from collections.abc import Awaitable, Callable, Iterator
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from vgd_kernel.features.tables.formats.options import TableError
+from vgd_kernel.features.tables.row_hashes import row_hashes
 from vgd_kernel.model import Context, Message, Node, Receive
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.files import file_stamp
@@ -72,13 +76,16 @@ class Appends:
                 return save()
             rows = _digest(frame) if style.appends else ""
             with _LOCK:
+                target.settle()
                 with contextlib.suppress(*() if is_strict else (TableError,)):
                     if is_repeat and not is_event and rows and target.has_rows(node, rows):
                         return None
                 may_repeat = rows and is_first and target.may_have_rows(is_strict=is_strict)
-                before, warnings = target.state(), save()
-                change = target.file, target.part, rows, before, target.state()
-                log.add(Write(node, *change, is_nested=log.is_nested))
+                change = target.file, target.part, rows, target.state(), ""
+                write = Write(node, *change, is_nested=log.is_nested)
+                with self._announced(write, target, log, is_doubled=bool(may_repeat)):
+                    warnings = save()
+                    log.add(replace(write, after=target.state(), time_s=time.time()))
                 self._files.add((target.file, is_event))
             if may_repeat:
                 log.add_warning(text := _MAY_REPEAT.format(target.name))
@@ -86,6 +93,27 @@ class Appends:
             return warnings
 
         return save_once
+
+    @contextlib.contextmanager
+    def _announced(
+        self, write: Write, target: _Target, log: AppendLog, *, is_doubled: bool
+    ) -> Iterator[None]:
+        """Log an append while it is under way, in case the process is killed."""
+        if not write.rows:
+            yield
+            return
+        begin = partial(log.begin_append, self._ctx.label, target.name, is_doubled=is_doubled)
+        withdraw = begin(is_guarded=True)
+        if target.is_atomic:
+            log.announce(write)
+        end = partial(log.withdraw, write) if target.is_atomic else begin(is_guarded=False)
+        try:
+            yield
+        except Exception:
+            withdraw()
+            end()
+            raise
+        end()
 
     def deferring_rejection(self, receive: Callable[[Message], Awaitable[None]]) -> Receive:
         """Return a handler that rejects new rows only when the earlier ones can no longer arrive.
@@ -142,6 +170,19 @@ class _Target:
         self.name = self._path.name if self._path else name.partition("?")[0].rpartition("/")[2]
         is_sheet = self._format == "excel" and (style.sheet or style.appends)
         self.part = style.of(name).sheet if is_sheet or self._format == "sqlite" else ""
+        # its state shows whether a write has happened
+        self.is_atomic = bool(self._path) and self._format != "sqlite" and not style.partition_by
+
+    def settle(self) -> None:
+        """Find out whether an append has happened during which an earlier attempt was killed."""
+        log = self._log
+        for write in [x for x in self.writes() if self.is_atomic and x.rows and not x.after]:
+            log.withdraw(write)
+            log.writes.remove(write)
+            log.unmatched = [each for each in log.unmatched if each != write]
+            if (now := self.state()) != write.before:
+                log.add(finished := replace(write, after=now, time_s=time.time()))
+                log.unmatched.append(finished)
 
     def writes(self) -> list[Write]:
         return [write for write in self._log.writes if write.file == self.file]
@@ -206,10 +247,4 @@ class _Target:
 
 
 def _digest(frame: pd.DataFrame) -> str:
-    from pandas.util import hash_pandas_object  # heavy
-
-    try:
-        hashes = hash_pandas_object(frame, index=False)
-    except TypeError, ValueError:  # it has lists in its cells
-        hashes = hash_pandas_object(frame.map(repr), index=False)
-    return hashlib.sha256(repr(list(frame)).encode() + hashes.to_numpy().tobytes()).hexdigest()
+    return hashlib.sha256(repr(list(frame)).encode() + row_hashes(frame).tobytes()).hexdigest()
