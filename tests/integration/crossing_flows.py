@@ -31,7 +31,6 @@ class Example:
         code: It may use ``flow``, ``col``, ``expr``, and the addresses ``API`` and ``WAREHOUSE``.
         pins: The rows of the steps that a unit test replaces.
         effects: The rows that it adds to each table and file, and the requests that it sends.
-        once: The tables that a resumed run does not write again. That holds for all files.
         parameters: The values of its runs, which differ from the defaults.
         first_step: A step that needs a trigger in a deployment, unlike one that reads a table.
         sheets: The sheets of ``out/sheets.xlsx``, in their order.
@@ -42,7 +41,6 @@ class Example:
     result: list[dict]
     pins: dict[str, list[dict]]
     effects: dict[str, int] = field(default_factory=dict)
-    once: tuple[str, ...] = ()
     parameters: dict = field(default_factory=dict)
     first_step: str = ""
     sheets: tuple[str, ...] = ()
@@ -237,6 +235,5 @@ EXAMPLES = [
         BY_REGION,
         pins={"loaded": [{"region": row["region"], "amount": row["total"]} for row in BY_REGION]},
         effects={"archive.csv": 3, "staged": 3, "people": 2},
-        once=("staged",),
     ),
 ]

@@ -95,12 +95,10 @@ def resumed(case):
     job = new_job(case)
     failed = job.run()
     assert_state("failed", failed)
-    first_effects = case.effects()
+    requests = case.effects()["requests"]
     case.repair_table("result")
     assert_finished(case, job.run(resume=failed["id"]))
-    written_once = {*case.example.once, *(name for name in first_effects if ".csv" in name)}
-    repeated = {name: count for name, count in first_effects.items() if name not in written_once}
-    return case.one_run + Counter(repeated)
+    return case.one_run + Counter(requests=requests)
 
 
 @way
