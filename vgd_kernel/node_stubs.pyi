@@ -877,7 +877,7 @@ class _SharedMethods:
         types: str | Sequence[str | TypeOfColumnRow] | Mapping[str, str | type] | None = None,
         since: str = "", since_param: str = "", since_start: float | str | None = None,
         lookback: float | str | timedelta = 0, total_path: StrPath = "",
-        has_more_path: StrPath = "", max_pages: int = 10000,
+        has_more_path: StrPath = "", max_pages: int = 10000, allow_partial: bool = False,
         headers: Mapping[str, str] | None = None, token_header: str = "",
         body: str | Mapping[str, Any] | Sequence[Any] = "", page_retries: int = 4,
         timeout_s: float | str | timedelta = 60, token: str | None = None, user: str | None = None,

@@ -142,6 +142,15 @@ def test_the_flows_of_all_defaults_load_as_current_nodes(stored):
 
 
 @since(7)
+def test_only_a_stored_staging_table_is_still_replaced_with_an_increment(stored):
+    flow = Flow.load("defaults/increments/case.flow.json")
+    consents = [
+        flow.entry(id)["replace_with_increment"] for id in ("replace", "replace-chosen", "staging")
+    ]
+    assert consents == [False, True, True]
+
+
+@since(7)
 def test_stored_formulas_keep_their_results(stored):
     release = json.loads(Path("defaults/formulas/release.json").read_bytes())["tables"]["result"]
     with Flow.load("defaults/formulas/case.flow.json").run(wait=True) as run:

@@ -137,39 +137,46 @@ def warnings_by_step(run):
 def test_each_copy_equals_its_source_or_the_run_names_the_difference(
     start, capsys, table_count, day_count, events
 ):
-    site, unattended = start(TABLES[:table_count]), {}
+    site = start(TABLES[:table_count])
+
+    def follow_advice(table, text):
+        [command] = set(re.findall(r"`vgd (.*?)`", text))
+        before = site.job.watermarks()
+        capsys.readouterr()
+        assert main([*shlex.split(command), "--json"]) == 0
+        reset = json.loads(capsys.readouterr().out)
+        assert reset["step"] == table
+        assert site.job.watermarks() == [each for each in before if each != reset]
+
     for day in range(1, day_count + 1):
         # 1. The source changes, and the job runs.
         site.trade(day)
-        today = events.get(day, {})
+        today = dict(events.get(day, {}))
         for table, event in today.items():
             site.shop.execute(EVENTS[event][0].format(table))
-        run = site.job.run()
+        watermarks, run = site.job.watermarks(), site.job.run()
+
+        # 2. A rename fails the run, until someone has adjusted the copy and reset the step.
+        for table in [table for table, event in today.items() if event == "rename"]:
+            assert EVENTS[today.pop(table)][1] in run["error"]
+            assert site.job.watermarks() == watermarks
+            site.shop.execute(f"ALTER TABLE warehouse.{table} DROP amount")
+            follow_advice(table, run["error"])
+            run = site.job.run()
         assert run["state"] == "succeeded", run["error"]
 
-        # 2. Exactly the changed tables are named, and all others are equal.
-        warnings, expected = warnings_by_step(run), unattended | today
-        assert warnings.keys() == expected.keys(), (day, warnings)
+        # 3. Exactly the changed tables are named, and all others are equal.
+        warnings = warnings_by_step(run)
+        assert warnings.keys() == today.keys(), (day, warnings)
         for table in site.tables:
-            if table in expected:
-                assert EVENTS[expected[table]][1] in warnings[table]
+            if table in today:
+                assert EVENTS[today[table]][1] in warnings[table]
             is_equal = site.copy(table) == site.source(table)
-            assert is_equal == (expected.get(table, "future") == "future"), (day, table)
+            assert is_equal == (today.get(table, "future") == "future"), (day, table)
 
-        # 3. Someone follows each warning's advice, but that of a rename only on the next day.
-        unattended = {table: event for table, event in today.items() if event == "rename"}
-        for table in expected.keys() - unattended.keys():
-            if expected[table] == "future":  # its command is only for a row that is corrected
-                continue
-            if expected[table] == "rename":
-                site.shop.execute(f"ALTER TABLE warehouse.{table} DROP amount")
-            for command in re.findall(r"`vgd (.*?)`", warnings[table]):
-                before = site.job.watermarks()
-                capsys.readouterr()
-                assert main([*shlex.split(command), "--json"]) == 0
-                reset = json.loads(capsys.readouterr().out)
-                assert reset["step"] == table
-                assert site.job.watermarks() == [each for each in before if each != reset]
+        # 4. Someone follows each warning's advice. That of a future row is for a corrected one.
+        for table in (table for table, event in today.items() if event != "future"):
+            follow_advice(table, warnings[table])
 
     assert main(["job", "watermarks", site.job.id]) == 0
     assert re.search(r"orders +updated_at +2026-03-", capsys.readouterr().out)

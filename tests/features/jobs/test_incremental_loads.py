@@ -282,7 +282,7 @@ async def test_a_run_with_other_parameters_has_its_own_watermark(schedule, api):
 
 
 @pytest.mark.parametrize("target", ["load.flow.json", "load.ipynb"])
-async def test_each_run_warns_if_an_increment_replaces_a_table(schedule, api, target):
+async def test_a_run_fails_if_its_increment_would_replace_a_table(schedule, api, target):
     flow = Flow("load")
     new_orders(flow, api).sql(table="orders", if_exists="replace", file="shop.db")
     flow.save("load.flow.json")
@@ -293,10 +293,28 @@ async def test_each_run_warns_if_an_increment_replaces_a_table(schedule, api, ta
     if target == "load.flow.json":
         (warning,) = (await schedule.remarks(job.id))["warnings"]
         assert 'if_exists="upsert"' in warning
-    api.orders.append(order(1, at(1)))
-    for _ in range(2):
+    for id, state in ((1, "succeeded"), (2, "failed")):
+        api.orders.append(order(id, at(id)))
         run = await run_once(schedule, job)
-        assert (run.state, run.warning.count('if_exists="upsert"')) == ("succeeded", 1)
+        assert run.state == state
+    assert 'if_exists="upsert"' in run.error
+    with contextlib.closing(sqlite3.connect("shop.db")) as shop:
+        assert shop.execute("SELECT id FROM orders").fetchall() == [(1,)]
+
+
+async def test_a_run_that_crashes_or_fails_after_its_appends_repeats_none(schedule, root):
+    (root / "day.csv").write_text("id\n1\n2\n")
+    flow = Flow("load")
+    saved = flow.read_table("day.csv").write_table("history.csv", append=True)
+    saved.sql(table="history", file="shop.db").python(TROUBLE)
+    job = await create(schedule, flow, retries={"times": 2, "delay_s": 0})
+    for name in ("crash", "fail"):
+        (root / name).touch()
+    run = await run_once(schedule, job)
+    assert (run.state, run.attempt, run.warning) == ("succeeded", 3, "")
+    assert list(pd.read_csv("history.csv")["id"]) == [1, 2]
+    with contextlib.closing(sqlite3.connect("shop.db")) as shop:
+        assert shop.execute("SELECT id FROM history").fetchall() == [(1,), (2,)]
 
 
 @pytest.mark.parametrize("how", ["anti", "semi"])

@@ -4,6 +4,7 @@ import pytest
 
 from vgd_kernel import Flow
 from vgd_kernel.cli.main import main
+from vgd_kernel.model import FlowDocument
 
 
 @pytest.mark.parametrize(
@@ -77,7 +78,7 @@ def stored_rows(flow):
         (lambda f, new: new.sql(**REPLACE).sql(file="shop.db", disabled=True), True),
         (lambda f, new: new.join_tables(stored_rows(f), how="anti").sql(**REPLACE), True),
         (lambda f, new: f.gather(new, stored_rows(f)).append_tables().sql(**REPLACE), False),
-        (lambda f, new: new.sql(**REPLACE).sql(file="shop.db"), False),
+        (lambda f, new: new.sql(**REPLACE).sql(file="shop.db"), True),
         (lambda f, new: new.sql(**REPLACE, replace_with_increment=True), False),
         (lambda f, new: new.sql(table="orders", file="shop.db"), False),
         (lambda f, new: f.read_api("http://localhost/shops").sql(**REPLACE), False),
@@ -87,6 +88,30 @@ def test_an_increment_that_replaces_a_final_table_gets_a_warning(build, warns):
     flow = Flow()
     build(flow, flow.read_api("http://localhost/orders", since="id"))
     assert reported(flow) == ["if_exists"] * warns
+
+
+@pytest.mark.parametrize(
+    ("following", "since", "is_staging"),
+    [
+        ([{"type": "sql"}], "id", True),
+        (
+            [
+                {"type": "link out", "links": ["n3"], "wires": []},
+                {"type": "link in"},
+                {"type": "sql"},
+            ],
+            "id",
+            True,
+        ),
+        ([{"type": "sql", "d": True}], "id", False),
+        ([{"type": "notify"}], "id", False),
+        ([{"type": "sql"}], "", False),
+    ],
+)
+def test_a_stored_replacement_that_sql_follows_is_a_staging_table(following, since, is_staging):
+    nodes = {"type": "read api", "since": since}, {"type": "sql", **REPLACE}, *following
+    entries = [{"id": f"n{at}", "wires": [[f"n{at + 1}"]], **x} for at, x in enumerate(nodes)]
+    assert FlowDocument(entries).entry("n1").get("replace_with_increment", False) == is_staging
 
 
 @pytest.mark.parametrize("wait", [True, False])

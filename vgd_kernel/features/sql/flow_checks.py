@@ -1,17 +1,17 @@
-"""Reports *sql* nodes whose written rows do not last: in memory, or until the next increment."""
+"""Reports *sql* nodes that write to memory, or would replace a table with an increment."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 from pathlib import PurePath
 from typing import Any
 
+from vgd_kernel.features.sql.model import KEEP_INCREMENTS
 from vgd_kernel.features.sql.nodes.sql import Sql
 from vgd_kernel.features.sql.statements.splitting import parse_script, tokens_of, unquoted
 from vgd_kernel.features.tables.flow_checks import unmerged_apis
 from vgd_kernel.model.catalog.type_names import builtin_type
-from vgd_kernel.model.checks.reachability import senders_of, steps_of
+from vgd_kernel.model.checks.reachability import senders_of
 from vgd_kernel.model.checks.view import View, make_problem
-from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.errors import Problem
 
 
@@ -30,15 +30,14 @@ def check(view: View) -> Iterator[Problem]:
                 'Set a file (file="data.db"), or use a server (engine="server" with a URL).',
                 code="data-loss",
             )
-        elif _replaces_with_increment(view, entry["id"], node):
+        elif replaces_with_increment(entry["id"], view.configs, senders_of(view)):
             yield make_problem(
                 entry,
                 "if_exists",
-                f'A job gets only new records here, so each run replaces the table "{node.table}" '
-                "with them and discards the earlier rows",
+                "A job gets only new records here, so its run fails if an earlier run has written "
+                f'the table "{node.table}"',
                 "",
-                'To keep those, use an upsert (if_exists="upsert" with keys). For a staging '
-                "table, turn on Replace with an increment (replace_with_increment=True).",
+                KEEP_INCREMENTS,
                 code="data-loss",
             )
 
@@ -49,12 +48,15 @@ def _is_in_memory(node: Sql) -> bool:
     return all(each.verb != "attach" for each in parse_script(node.setup, node.engine).statements)
 
 
-def _replaces_with_increment(view: View, id: str, node: Sql) -> bool:
+def replaces_with_increment(
+    id: str, configs: Mapping[str, Any], senders: Mapping[str, Sequence[str]]
+) -> bool:
+    """Return whether a node replaces its table with the rows of a watermark, without consent."""
+    node = configs[id]
     if node.if_exists != "replace" or node.replace_with_increment:
         return False
-    reads_table = partial(_reads_table_of, node)
-    apis = unmerged_apis(id, view.configs, senders_of(view), reads_target=reads_table)
-    return any(api.since for api in apis) and not _has_next_step(view, id)
+    apis = unmerged_apis(id, configs, senders, reads_target=partial(_reads_table_of, node))
+    return any(api.since for api in apis)
 
 
 def _reads_table_of(writer: Sql, node: Any) -> bool:
@@ -68,13 +70,3 @@ def _reads_table_of(writer: Sql, node: Any) -> bool:
         return False
     names = {unquoted(token).lower() for token in tokens_of(node.statements(), node.engine)}
     return table.rpartition(".")[2] in names
-
-
-def _has_next_step(view: View, id: str) -> bool:
-    """Return whether a node that could move the rows out of a staging table runs after a write."""
-    steps = steps_of(view)
-    for later in reachable(steps[id], lambda each: steps.get(each, ())):
-        node = view.configs.get(later)
-        if node is None or not (node.spec.passes_through or builtin_type(node) == "debug"):
-            return True
-    return False

@@ -70,6 +70,12 @@ NO_RECORD = "sql-message-ids"
 """The code of the error if the account cannot keep the table of message IDs."""
 
 
+KEEP_INCREMENTS = (
+    'To keep the earlier rows, use an upsert (if_exists="upsert" with keys). For a staging table, '
+    "turn on Replace with an increment (replace_with_increment=True)."
+)
+
+
 class SqlError(FlowError):
     """A database operation failed.
 
@@ -241,6 +247,7 @@ class Arguments:
         has_tables: The payload holds the node's input tables by name.
         json_notes: The notes on the payload's JSON columns; see `json_columns`.
         source_keys: For an upsert, the tables of keys that the payload's source has offered.
+        is_increment: The payload has only new rows, so it must not replace a stored table.
     """
 
     values: Any
@@ -248,6 +255,7 @@ class Arguments:
     has_tables: bool = False
     source_keys: Sequence[Any] = ()
     json_notes: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
+    is_increment: bool = False
 
 
 @dataclass(frozen=True, slots=True)

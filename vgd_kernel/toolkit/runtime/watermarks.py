@@ -34,7 +34,7 @@ class Watermark:
             it. More of those may appear later.
         schema: The columns and types that it has delivered, as an Arrow schema in Base64.
         node: The ID of the source's node, if it is known.
-        future: Hashes of the delivered records after the value, whose times were too far ahead.
+        future: Hashes of the delivered records after the value, whose times were in the future.
         columns: The columns that each increment is expected to have, with their types if known.
     """
 
@@ -61,7 +61,7 @@ class RunWatermarks:
         proposed: Where it will stand if the run succeeds.
         held: For sources that must not advance, the step whose error was caught.
         may_overlap: The job allows several runs at once, which would load the same records.
-        files: Hashes of the names of the files that the run has created, and so may replace.
+        files: Hashed names of the files and tables that the run has created, and so may replace.
         overrides: A hash of the parameters in which the run differs from its job, or empty.
         doubts: Warnings that a watermark may have passed records which were never read.
         job: The ID of the job, for the commands that warnings suggest.

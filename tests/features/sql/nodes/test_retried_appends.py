@@ -133,6 +133,21 @@ def test_a_staging_table_of_the_same_name_is_another_table(attempt):
     assert attempt(*steps) == attempt(*steps) == ([1, 2], [GUARDED])
 
 
+@only("sqlite")
+@pytest.mark.exhaustive
+def test_an_insert_from_a_staging_table_is_skipped_only_for_the_same_rows(attempt):
+    steps = {"table": "staging", "if_exists": "replace"}, "INSERT INTO @ SELECT * FROM staging"
+    assert attempt(*steps) == attempt(*steps) == ([1, 2], [GUARDED])
+    assert attempt(*steps, ids=[3]) == ([1, 2, 3], [(True, True)])
+
+
+@only("sqlite")
+def test_read_table_does_not_take_the_record_for_the_first_table(desk, attempt):
+    desk.rows("DROP TABLE @")
+    attempt({"table": "@"})
+    assert Flow().read_table(desk.config["file"]).output()["id"].tolist() == [1, 2]
+
+
 @only("duckdb")
 @pytest.mark.exhaustive
 def test_duckdb_appends_to_an_attached_database(attempt):

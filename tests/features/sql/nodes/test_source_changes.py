@@ -1,13 +1,16 @@
 """An increment says when its source's columns change, or its rows are dated in the future."""
 
 import sqlite3
-from contextlib import closing
+from contextlib import closing, nullcontext
 from dataclasses import replace
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from job_nights import warned_night  # noqa: F401 - a fixture
+from sql_nodes import POSTGRESQL
 
 from vgd_kernel import Flow
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.toolkit.runtime.watermarks import RunWatermarks
 
 # ruff: noqa: F811 - warned_night is a fixture
@@ -40,18 +43,62 @@ def insert(id, time):
 
 
 @pytest.mark.exhaustive
-def test_a_missing_column_is_named_in_each_run_and_a_new_one_once(desk, warned_night):
+def test_a_missing_column_fails_each_run_and_a_new_one_is_named_once(desk, warned_night):
     load = loader(desk, warned_night)
     assert load(insert(1, "2026-03-01 08:00:00")) == ([1], [])
 
-    _, [warning] = load("ALTER TABLE @ RENAME COLUMN amount TO total")  # and no row is new
-    assert 'missing the column "amount"' in warning
-    assert 'the new column "total"' in warning
-    assert RESET in warning
+    for change in ("ALTER TABLE @ RENAME COLUMN amount TO total", insert(2, "2026-03-02 08:00:00")):
+        with pytest.raises(FlowError, match='missing the column "amount"') as failure:
+            load(change)
+        assert 'the new column "total"' in str(failure.value)
+        assert RESET in str(failure.value)
 
-    ids, [warning] = load(insert(2, "2026-03-02 08:00:00"))
-    assert (ids, '"amount"' in warning, '"total"' in warning) == ([2], True, False)
-    assert load("ALTER TABLE @ RENAME COLUMN total TO amount")[1] != []
+    ids, [warning] = load(
+        "ALTER TABLE @ RENAME COLUMN total TO amount", "ALTER TABLE @ ADD total INT"
+    )
+    assert (ids, 'the new column "total"' in warning) == ([2], True)
+    assert load() == ([], [])
+
+
+@pytest.mark.parametrize("desk", ["sqlite", POSTGRESQL], indirect=True)
+@pytest.mark.parametrize("output", ["rows", "dataframe"])
+def test_a_row_dated_tomorrow_hides_no_later_one_and_is_sent_once(desk, warned_night, output):
+    def at(hours):
+        return f"{datetime.now(UTC) + timedelta(hours=hours):%Y-%m-%d %H:%M:%S}"
+
+    load = loader(desk, warned_night, output=output)
+    assert load(insert(1, at(-20)), insert(2, at(30))) == ([1, 2], [])
+    assert load(insert(3, at(0))) == ([3], [])
+    assert load("ALTER TABLE @ ADD note TEXT")[0] == []
+    assert load() == ([], [])
+
+
+@pytest.mark.parametrize("desk", ["sqlite", POSTGRESQL], indirect=True)
+@pytest.mark.parametrize("is_staging", [False, True])
+def test_an_increment_replaces_only_a_staging_table(desk, warned_night, is_staging):
+    def load(*statements):
+        for statement in statements:
+            desk.rows(statement)
+        flow = Flow()
+        fields = {"if_exists": "replace", "replace_with_increment": is_staging}
+        read = flow.add("sql", id="read", **desk.entry("SELECT * FROM @", since="id"))
+        write = flow.add("sql", id="write", **desk.entry("", table=f"{desk.table}_copy", **fields))
+        read >> write >> flow.add("sql", id="next", **desk.entry("SELECT 1"))
+        warned_night(flow)
+
+    def copy():
+        return [row["id"] for row in desk.rows("SELECT id FROM @_copy ORDER BY id")]
+
+    load("CREATE TABLE @_copy (id INTEGER)", "INSERT INTO @ VALUES (1, 'a'), (2, 'b')")
+    load()
+    assert copy() == ([] if is_staging else [1, 2])
+    refusal = pytest.raises(FlowError, match=r"was not replaced.*replace_with_increment=True")
+    with nullcontext() if is_staging else refusal:
+        load("INSERT INTO @ VALUES (3, 'c')")
+    assert copy() == ([3] if is_staging else [1, 2])
+    if not is_staging:  # its watermark has stayed
+        load("DROP TABLE @_copy")
+        assert copy() == [3]
 
 
 @pytest.mark.exhaustive

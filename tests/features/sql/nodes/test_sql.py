@@ -487,6 +487,13 @@ def test_days_that_pandas_has_stored_are_found(stack):
     assert Desk(stack, file="days.db").rows(query) == [{"n": 2}]
 
 
+@pytest.mark.parametrize("if_exists", ["append", "replace"])
+def test_the_columns_of_a_table_without_rows_are_no_warning(memory, if_exists):
+    live = memory.start("", table="fresh", if_exists=if_exists)
+    send_all(live, [{"payload": pd.DataFrame(columns=["k", "v"])}])
+    assert [line.text for line in live.logs()] == []
+
+
 def test_an_empty_column_of_a_new_table_is_one_warning(memory):
     live = memory.start("", table="fresh")
     send_all(live, [{"payload": pd.DataFrame({"k": ["a"], "v": [None]})}])

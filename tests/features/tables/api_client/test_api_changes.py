@@ -6,6 +6,7 @@ from job_nights import warned_night  # noqa: F401 - a fixture
 from orders_api import order
 
 from vgd_kernel import Flow
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 # ruff: noqa: F811 - warned_night is a fixture
@@ -61,6 +62,17 @@ def test_a_new_field_is_mentioned_once_and_warns_if_all_records_have_it(api, loa
     assert ('"currency"' in warning, RESET in warning) == (True, True)
     api.orders.append(order(7, at(3), currency="EUR"))
     assert load()[1] == []
+
+
+def test_a_partial_read_writes_nothing_and_keeps_the_watermark(api, load):
+    api.orders = [order(1, at(1))]
+    load()
+    api.orders += [order(2, at(2)), order(3, at(3))]
+    api.script = {1: [(200, {}, {"orders": api.orders[2:], "timed_out": True})]}
+    with pytest.raises(FlowError, match="the API left some out"):
+        load()
+    assert pd.read_parquet("copy.parquet")["id"].tolist() == [1]
+    assert load() == ([1, 2, 3], [])
 
 
 def test_a_future_record_does_not_hide_later_ones(api, load):

@@ -12,7 +12,7 @@ from vgd_kernel.features.tables.api_client.conventions import CONVENTIONS
 from vgd_kernel.model.errors import FlowError
 
 MANUAL = Path(__file__).parents[4] / "notebooks/reference/api-loads.md"
-ONLY_WARN = ("Socrata", "Solr", "Supabase, PostgREST", "Typesense")
+ONLY_WARN = ("Socrata", "Supabase, PostgREST")
 END_IN_SILENCE = (
     "Airtable", "Google Drive", "Google Places (legacy)", "HubSpot", "MediaWiki categories",
     "Reddit",
@@ -26,6 +26,15 @@ def rows(count):
 
 def ids(count):
     return list(range(1, count + 1))
+
+
+def refused(read, *arguments, **fields):
+    """Return the records and the warning of a read that fails unless it may be partial."""
+    with pytest.raises(FlowError, match="set allow_partial=True") as failure:
+        read(*arguments, **fields)
+    records, (warning,) = read(*arguments, allow_partial=True, **fields)
+    assert warning in str(failure.value)
+    return records, warning
 
 
 @pytest.fixture
@@ -56,7 +65,7 @@ def test_without_them_the_message_names_them(read, name):
         records, (message,) = read(MOCKS[name], 250)
         assert records == ids(100)
     else:
-        with pytest.raises(FlowError, match="Found no next page after 100 records") as failure:
+        with pytest.raises(FlowError, match=r"(no next page after|Read) 100 records") as failure:
             read(MOCKS[name], 250)
         message = str(failure.value)
     convention = CONVENTIONS[name]
@@ -80,19 +89,26 @@ def test_the_arguments_suit_any_number_of_records(read, name, count):
 
 
 def test_a_total_is_compared_with_the_whole_read(read):
-    records, (warning,) = read(MOCKS["GitHub search"], 1200)
+    records, warning = refused(read, MOCKS["GitHub search"], 1200)
     assert records == ids(1000)
     assert '"total_count": 1200' in warning
 
 
-def test_a_total_in_a_header_fails_only_automatic_paging(read):
+def test_a_total_in_a_header_fails_a_read_unless_one_page_is_confirmed(read):
     def counted(rows, query):
         return {"Content-Range": "0-36/2500"}, rows
 
-    with pytest.raises(FlowError, match="2500 in the header content-range"):
-        read(counted, 37)
-    assert len(read(counted, 37, paging="link")[1]) == 1
+    for paging in ("auto", "link"):
+        assert "2500 in the header content-range" in refused(read, counted, 37, paging=paging)[1]
     assert read(counted, 37, paging="none") == (ids(37), [])
+
+
+@pytest.mark.parametrize("fields", [{}, {"total_path": "total"}])
+def test_an_empty_page_before_the_total_fails_the_read(read, fields):
+    def answer(rows, query):
+        return {}, {"total": 25, "data": rows[int(query["offset"]) :][:10]}
+
+    assert refused(read, answer, 20, offset_param="offset", **fields)[0] == ids(20)
 
 
 def test_a_read_that_begins_midway_is_complete(read):
@@ -106,8 +122,10 @@ def test_a_time_in_start_does_not_count_as_skipped_records(read):
         read(lambda rows, query: ({"X-Total-Count": 2500}, rows), 37, "?start=1772352000")
 
 
-def test_a_search_that_was_cut_short_is_a_warning(read):
-    _, (warning,) = read(lambda rows, query: ({}, {"incomplete_results": True, "items": rows}), 3)
+def test_a_search_that_was_cut_short_fails(read):
+    _, warning = refused(
+        read, lambda rows, query: ({}, {"incomplete_results": True, "items": rows}), 3
+    )
     assert "Narrow the query" in warning
 
 
@@ -247,12 +265,12 @@ def test_confluence_s_links_begin_at_its_base(api, read, path, linked_path, next
     assert [request["path"] for request in api.requests] == [path, next_path]
 
 
-def test_a_failed_shard_is_a_warning(read):
+def test_a_failed_shard_fails_the_read(read):
     def answer(rows, query):
         headers, body = MOCKS["Elasticsearch"](rows, query)
         return headers, body if query["from"] != "100" else body | {"_shards": {"failed": 1}}
 
-    records, (warning,) = read(answer, 250, **CONVENTIONS["Elasticsearch"].arguments)
+    records, warning = refused(read, answer, 250, **CONVENTIONS["Elasticsearch"].arguments)
     assert records == ids(250)
     assert 'left some out ("_shards.failed": 1)' in warning
 

@@ -109,7 +109,7 @@ def test_a_capped_read_advises_by_its_order_and_only_once(api, load, log, days, 
         1: [(200, {"Link": '<?offset=2>; rel="next"'}, {"total_count": 9, "items": items[:2]})],
         2: [(200, {}, {"total_count": 9, "items": items[2:]})],
     }
-    _, (warning,) = load(api.url, since_param="since")
+    _, (warning,) = load(api.url, since_param="since", allow_partial=True)
     assert advice in warning
     assert ("passes any missing" in warning) == (advice == "reset_water")
     assert log.read().after_logged(warning) == warning

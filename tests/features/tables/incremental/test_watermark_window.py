@@ -1,6 +1,6 @@
 """Selects the records that an incremental load delivers, and the start of its next one."""
 
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta, timezone
 
 import pytest
 
@@ -70,12 +70,39 @@ def test_the_lower_bound_is_spelled_like_the_watermark(watermark, bound):
 NOW = datetime(2026, 3, 1, tzinfo=UTC)
 
 
-def test_a_time_moves_the_watermark_up_to_two_days_ahead():
-    records = [{"at": "2026-03-03T00:00Z"}, {"at": "2026-03-03T00:01Z"}, {"at": "9999-12-31"}]
+@pytest.mark.parametrize(
+    "spell", [datetime.isoformat, datetime.timestamp, lambda time: time.timestamp() * 1000]
+)
+@pytest.mark.parametrize("ahead_s", [2, 30 * 3600, 100 * 86_400])
+def test_no_future_time_hides_a_later_record(spell, ahead_s):
+    records = [{"at": spell(NOW + timedelta(seconds=each))} for each in (-60, ahead_s)]
     delivered, watermark = select(Window("at", now=NOW), records)
-    assert (delivered, watermark.value) == (records, "2026-03-03T00:00Z")
-    assert select(Window("at", watermark, now=NOW), records) == ([], None)
-    assert select(Window("at", now=NOW), [{"at": 10**12}])[1].value == str(10**12)
+    assert (delivered, watermark.value) == (records, str(records[0]["at"]))
+    records.append({"at": spell(later := NOW + timedelta(seconds=1))})
+    assert select(Window("at", watermark, now=later), records)[0] == records[2:]
+
+
+def test_a_large_number_moves_the_watermark():
+    assert select(Window("at", now=NOW), [{"at": 10**13}])[1].value == str(10**13)
+
+
+def test_a_source_whose_zone_is_ahead_sends_each_record_once_and_moves_the_watermark():
+    records, watermark = [], None
+    for hour in range(30):
+        now = NOW + timedelta(hours=hour)
+        records.append({"at": f"{now + timedelta(hours=9):%Y-%m-%d %H:%M}"})
+        window = Window("at", watermark, now=now)
+        delivered, watermark = select(window, records)
+        assert delivered == records[-1:]
+        assert window.future_rows([records[-1]["at"]], watermark) == []
+    assert (watermark.value, len(watermark.future)) == ("2026-03-02 05:00", 9)
+
+
+def test_a_time_without_a_zone_may_be_the_clock_time_of_a_zone_behind_utc():
+    now = NOW.astimezone(timezone(timedelta(hours=-8)))
+    for zone, newest in (("", "2026-02-28T15:00"), ("Z", "2026-02-28T17:00Z")):
+        records = [{"at": f"2026-02-28T{hour}:00{zone}"} for hour in (15, 17)]
+        assert select(Window("at", now=now), records)[1].value == newest
 
 
 def test_a_retry_includes_the_future_records_of_its_first_attempt():

@@ -16,6 +16,7 @@ from vgd_kernel.features.sql.drivers.results import Fetched
 from vgd_kernel.features.sql.drivers.waits import Waits
 from vgd_kernel.features.sql.model import (
     GROUP_EXTRA_S,
+    KEEP_INCREMENTS,
     NO_COLUMNS,
     NO_RECORD,
     BulkError,
@@ -81,6 +82,10 @@ _NO_ZONE = 'Column "{}" keeps its clock time, but this server has no time zones.
 _SEVERAL_ZONES = (
     "Columns {} have different time zones, which SQL does not keep, so a time may fall on another "
     'day. Give them one zone with "dates and text".'
+)
+_IS_INCREMENT = (
+    'Table "{}" already exists, and this run has only the records since the last one, so the table '
+    f"was not replaced. {KEEP_INCREMENTS} The next run reads these records again."
 )
 _OTHER_CASE = 'Table "{}" was replaced by "{}", because the case of names is ignored.'
 
@@ -542,6 +547,10 @@ class Session:
     def _write(self, table: Incoming, *source_keys: Incoming) -> Fetched:
         name = (stored := self._driver.stored_name(table.name)) or table.name
         dialect, if_exists = self.database.dialect, self.database.if_exists
+        if stored and table.is_increment:
+            if table.columns and len(table.data):
+                raise SqlError(_IS_INCREMENT.format(name))
+            return Fetched()
         is_new = not stored or if_exists == "replace"
         notes = set(table.notes if is_new else ())
         warnings: list[str] = []

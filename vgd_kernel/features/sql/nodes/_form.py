@@ -67,7 +67,7 @@ FORM: Form = {
         section="Tables",
     ),
     "replace_with_increment": hint(
-        description="Confirms that the table keeps only the latest records of an incremental load.",
+        description="For a staging table, which keeps only the latest increment.",
         when={"if_exists": ["replace"]},
         section="Tables",
     ),

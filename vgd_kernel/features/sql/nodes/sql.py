@@ -76,8 +76,9 @@ class Sql(NodeWithCredentials):
     job remembers its newest value once the whole run has succeeded, and the next run gets only new
     and changed rows. A **Look-back** also finds rows that were committed late. Other runs read
     everything from **Start value**, and remember nothing. The SQL must be a single query. A new
-    query, value or database resets the watermark. The run warns if a column is missing, new or of
-    another type. A row dated over two days ahead is sent once, and does not move the watermark.
+    query, value or database resets the watermark. The run fails if a column is missing, and warns
+    if one is new or of another type. A row dated in the future is sent once, and hides no later
+    row. An increment replaces a stored table only with **Replace with an increment**.
 
     **Rows deleted in the source**: an upsert of one step's increments can remove them, or mark them
     in the column `vgd_deleted_at`. That step then reads all its keys, which must reach the upsert

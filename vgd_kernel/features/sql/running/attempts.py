@@ -26,6 +26,7 @@ from vgd_kernel.features.sql.statements.splitting import parse_script, words_of
 from vgd_kernel.features.sql.writing.incoming import Bound, bind
 from vgd_kernel.features.tables.row_hashes import row_hashes
 from vgd_kernel.model import Context, Message
+from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.message import SENDER, copy_id
 from vgd_kernel.toolkit.runtime.append_log import (
@@ -53,6 +54,9 @@ _MARK = "changed"
 
 _FAILED = "failed:"
 """The part of a mark that names a message whose write was rolled back."""
+
+_STAGED = "staged:"
+"""The part of a mark with a hash of what a node has written, which later SQL may read."""
 
 _MANY_ROWS = 10_000
 """From this size on, a table is hashed by its columns, which takes a fraction of the time."""
@@ -110,7 +114,7 @@ class Attempts:
         self.can_record = is_stored and database.dialect in _RECORDING_DIALECTS
         self._effects = Effects()  # only a job needs them, so they are found in `before`
         self._name, self._is_event = self._ctx.label, event_test(ctx)
-        self._has_begun = False
+        self._has_begun, self._staged = False, 0
         self._repeated_targets = set[str]()
         self._earlier_marks = [x for x in log.writes if x.rows == _MARK and x.part != _FAILED]
         self._reused, self._warned, self._marked = set[str](), set[str](), set[str]()
@@ -136,11 +140,18 @@ class Attempts:
         if not self._has_begun:
             await self._begin(connection)
         are_events = all(map(self._is_event, msgs))
-        if not are_events and self._can_skip and (ids or self._is_guarded):
+        is_skippable = self._can_skip and (is_exactly_once or self._is_guarded)
+        digests = []
+        if not are_events and (is_skippable or self._feeds_insert):
             digests = await asyncio.to_thread(list[str], map(self._digest, values))
+        if digests and self._feeds_insert:
+            self._staged += sum(int(derived_id(each), 16) for each in digests)
+            self._record(_STAGED, _MARK, self._name, f"{self._staged:x}")
+        if digests and is_skippable:
+            staged = self._staged_before() if self._effects.reads_stored else ""
             for at, rows in enumerate(digests):
                 message = ids[at] if ids else _write_id(self._ctx, msgs[at])
-                transaction.entries.append(self._entry(message, rows, is_exactly_once))
+                transaction.entries.append(self._entry(message, rows + staged, is_exactly_once))
             transaction.ids = [entry.after for entry in transaction.entries]
         self._note_appends(transaction, are_events=are_events)
         return transaction
@@ -160,6 +171,25 @@ class Attempts:
             self.add_warnings([_STARTS_EMPTY.format(self._name)])
         for table in effects.deleted:
             self._mark(table)
+
+    @cached_property
+    def _feeds_insert(self) -> bool:
+        """Whether a later node may append rows that it selects from those that this one writes."""
+        later = [node for node in self._ctx.downstream() if builtin_type(node) == "sql"]
+        words = (set(self._words(getattr(node, "query", ""))) for node in later)
+        return bool(self._effects.written) and any({"insert", "select"} <= x for x in words)
+
+    @cached_property
+    def _senders(self) -> list[str]:
+        return sorted(self._ctx.upstream().keys() - {self._ctx.id})
+
+    def _staged_before(self) -> str:
+        """Return the hashes of the rows that earlier nodes have written in this attempt.
+
+        The same SQL appends other rows if they differ, so it must not be skipped then.
+        """
+        marks = (self._log.latest.get((id, self._store, _STAGED)) for id in self._senders)
+        return "".join(f" {mark.after}" for mark in marks if mark)
 
     def _entry(self, message: str, rows: str, is_exactly_once: bool) -> Write:
         """Return the entry whose ID a message's write gets."""

@@ -46,6 +46,7 @@ if TYPE_CHECKING:
     from vgd_kernel.features.sql.running.increments import Increments
     from vgd_kernel.features.sql.running.outbox import WriteOutbox
     from vgd_kernel.features.tables.incremental.deletions import Deletions
+    from vgd_kernel.features.tables.incremental.replacements import Replacements
 
 Outcome = Result | Exception
 
@@ -113,6 +114,8 @@ class Handler:
             from vgd_kernel.features.tables.incremental import deletions
 
             self._deletions = deletions.Deletions(ctx, database.key_columns, node.if_deleted)
+
+        self._replacements = cache(partial(_replacements, node, ctx))
 
         self._has_failed = False
         self._logged: set[str] = set()
@@ -265,11 +268,16 @@ class Handler:
         async with self._in_order:
             # in the lock, or a newcomer could pass those that are waking
             await self._is_checked.wait()
+            replacements, target = self._replacements(), f"sql:{self._ctx.id}"
+            is_increment = bool(
+                replacements and await asyncio.to_thread(replacements.must_be_new, target)
+            )
             for msg in msgs:
                 payload = await typed_payload(self._ctx, msg, sql, database, connection, self._warn)
                 keys = await self._deletions.source_keys(msg, payload) if self._deletions else ()
                 params = msg.get("params", payload)
-                values.append(Arguments(params, payload, bool(self._inputs), keys, notes_in(msg)))
+                has_tables, notes = bool(self._inputs), notes_in(msg)
+                values.append(Arguments(params, payload, has_tables, keys, notes, is_increment))
             once = self._node.exactly_once
             transaction = await attempts.before(connection, msgs, values, is_exactly_once=once)
         try:
@@ -285,6 +293,8 @@ class Handler:
         results = [each for each in outcomes if isinstance(each, Result)]
         if not results:
             return outcomes
+        if replacements and is_increment and any(each.changed for each in results):
+            await asyncio.to_thread(replacements.claim, target)  # so the table was new
         has_result = [isinstance(each, Result) for each in outcomes]
         values = list(compress(values, has_result))
         for result in results:
@@ -365,6 +375,19 @@ def _database_of(node: Sql, ctx: Context, policy: Policy) -> Database:
         if (deliveries := platform(ctx).deliveries) is not None:
             deliveries.use_stable_ids()
     return database
+
+
+def _replacements(node: Sql, ctx: Context) -> Replacements | None:
+    """Return the guard of a node that may be sent an increment to replace its table with."""
+    if node.if_exists != "replace":
+        return None
+    from vgd_kernel.features.sql.flow_checks import replaces_with_increment  # it imports the node
+    from vgd_kernel.features.tables.incremental.replacements import Replacements
+
+    nodes = platform(ctx).upstream()
+    configs = {id: each.config for id, each in nodes.items()} | {ctx.id: node}
+    senders = {id: each.senders for id, each in nodes.items()}
+    return Replacements(ctx) if replaces_with_increment(ctx.id, configs, senders) else None
 
 
 def _json_writer(ctx: Context) -> str:

@@ -20,12 +20,14 @@ from vgd_kernel.features.sql.model import Arguments, Database, Result
 from vgd_kernel.features.sql.running.source_columns import changes_between, column_kinds, remembered
 from vgd_kernel.features.sql.statements.splitting import parse_script, scalar, tokens_of
 from vgd_kernel.features.sql.writing.incoming import quoted
+from vgd_kernel.features.tables.incremental.column_changes import ColumnChanges
 from vgd_kernel.features.tables.incremental.deletions import key_names
 from vgd_kernel.features.tables.incremental.load import Increment, IncrementalLoad
 from vgd_kernel.features.tables.incremental.window import Window, digest
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.features.tables.steps.table import counted, no_column
 from vgd_kernel.model import Context
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.toolkit.runtime.path_templates import expand_path
 from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.runtime.watermarks import Watermark
@@ -56,12 +58,18 @@ class Increments:
         first_value = expand_path(node.since_start, ctx.env, ctx.time())
         increment = await self._load.begin(self._request(arguments), first_value, node.lookback)
         [result] = await run(bounded_query(node.query, increment.window, dialect))
-        result, proposal = await asyncio.to_thread(_selected, result, increment.window, ctx.label)
+        stored = increment.stored.columns if increment.stored else {}
+        changes = changes_between(stored, column_kinds(result))
+        if changes.missing:
+            ctx.status("red", "ring", "a column is missing")
+            raise FlowError(f"Nothing was loaded. {changes.describe(increment.reset_command)}")
+        select = partial(_selected, result, increment.window, ctx.label, changes.added)
+        result, proposal = await asyncio.to_thread(select)
         if proposal and dialect == "sqlite":  # it stores all times as text
             proposal = replace(proposal, schema="")
         summary = counted(result.count, "row") + increment.describe(proposal)
         ctx.log(f"Read {summary}.")
-        warnings = self._warnings(increment, result, proposal)
+        warnings = self._warnings(increment, result, proposal, changes)
         for warning in warnings:
             ctx.log(warning, level="warn")
         await self._load.warn(warnings)
@@ -91,16 +99,17 @@ class Increments:
         return [result.rows for result in results]
 
     def _warnings(
-        self, increment: Increment, result: Result, proposal: Watermark | None
+        self,
+        increment: Increment,
+        result: Result,
+        proposal: Watermark | None,
+        changes: ColumnChanges,
     ) -> list[str]:
         """Return the reasons why a copy may differ from the source."""
         rows = result.rows
         values = _cells(rows, self._node.since) if proposal and proposal.future else []
         warnings = self._load.time_warnings(increment, proposal, values, partial(_row_at, rows))
-        if increment.stored:
-            changes = changes_between(increment.stored.columns, column_kinds(result))
-            warnings.append(changes.describe(increment.reset_command))
-        return list(filter(None, warnings))
+        return list(filter(None, [*warnings, changes.describe(increment.reset_command)]))
 
     def _request(self, arguments: Arguments) -> str:
         """Return what identifies the rows. The login is left out, because it is rotated."""
@@ -155,14 +164,17 @@ def _bound_literal(window: Window, dialect: str) -> str:
     return f"'{moment}'"
 
 
-def _selected(result: Result, window: Window, step: str) -> tuple[Result, Watermark | None]:
+def _selected(
+    result: Result, window: Window, step: str, new_columns: Sequence[str]
+) -> tuple[Result, Watermark | None]:
     """Return a result with only the rows in a window, and the watermark after them."""
     rows = result.rows
     if window.column not in result.columns:
         raise no_column(window.column, result.columns, field="since")
     values = _cells(rows, window.column)
     _refuse_numbers_in_text(window.column, values)
-    positions, proposal = window.select_rows(values, _fingerprints(rows), step)
+    earlier = _fingerprints(rows, without=new_columns) if new_columns and values else None
+    positions, proposal = window.select_rows(values, _fingerprints(rows), step, earlier)
     if proposal and window.start and proposal.value == window.first_value:
         proposal = replace(proposal, schema=window.start.schema)  # it is not the database's text
     elif proposal and values and isinstance(values[0], datetime):
@@ -205,13 +217,16 @@ def _taken(rows: Any, positions: list[int]) -> Any:
     return rows.take(positions).reset_index(drop=True)
 
 
-def _fingerprints(rows: Any) -> Callable[[int], str]:
+def _fingerprints(rows: Any, without: Sequence[str] = ()) -> Callable[[int], str]:
     """Return a function from the position of a row to its hash."""
     if isinstance(rows, list):
-        return lambda at: digest([_stable(cell) for cell in rows[at].values()])
+        return lambda at: digest(
+            [_stable(x) for name, x in rows[at].items() if name not in without]
+        )
     if hasattr(rows, "to_pylist"):
-        return lambda at: digest([_stable(cells[at].as_py()) for cells in rows.columns])
-    columns = [cells.array for _, cells in rows.items()]
+        arrays = rows.drop_columns(list(without)).columns
+        return lambda at: digest([_stable(cells[at].as_py()) for cells in arrays])
+    columns = [cells.array for name, cells in rows.items() if name not in without]
     return lambda at: digest([_stable(cells[at]) for cells in columns])
 
 

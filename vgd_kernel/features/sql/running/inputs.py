@@ -114,8 +114,8 @@ async def _should_store(
     is_untyped = is_named(payload) or _is_untyped_query(msg, payload, untyped)
     if database.keeps_table and is_untyped:
         return False  # the first rows will create the table, with their types
-    creates_untyped = database.if_exists != "upsert"  # it adds them once they have values
-    if creates_untyped and (database.keeps_table or (untyped and not len(payload))):
+    # an upsert adds such columns once they have values, and a table without rows says nothing
+    if database.if_exists == "append" and untyped and len(payload):
         await _warn_of_untyped(ctx, payload, untyped, database, connection)
     return True
 
@@ -247,9 +247,8 @@ async def _warn_of_untyped(
     ctx: Context, rows: Any, empty: Sequence[Any], database: Database, connection: Connection
 ) -> None:
     """Warn if a column of a new table gets its type although the first rows have no value there."""
-    table, stored = database.table, set[str]()
-    if empty and database.keeps_table:
-        stored = {each["name"].lower() for each in await connection.tables()}
+    table = database.table
+    stored = {each["name"].lower() for each in await connection.tables()}
     if not stored.isdisjoint((table.lower(), table.lower().split(".")[-1])):
         return  # the table exists, so its columns have types
     for name in empty:

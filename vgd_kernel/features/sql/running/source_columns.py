@@ -45,7 +45,7 @@ def changes_between(earlier: Mapping[str, str], present: Mapping[str, str]) -> C
 
 
 def remembered(earlier: Mapping[str, str], present: Mapping[str, str]) -> dict[str, str]:
-    """Return the columns for the next watermark. A missing one stays, so that each run warns."""
+    """Return the columns for the next watermark, which keep a kind that is unknown today."""
     return {**earlier, **{name: kind or earlier.get(name, "") for name, kind in present.items()}}
 
 

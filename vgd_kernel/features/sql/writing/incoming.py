@@ -70,6 +70,7 @@ class Incoming(NamedTuple):
         destination: If it is staged for an upsert, the quoted table in which it will be stored.
         documents: The JSON columns whose cells are JSON text, even for DuckDB.
         comments: By column, the comments that MySQL's new columns get.
+        is_increment: See `Arguments`.
     """
 
     name: str
@@ -87,6 +88,7 @@ class Incoming(NamedTuple):
     destination: str = ""
     comments: Mapping[str, str] = {}
     documents: Sequence[str] = ()
+    is_increment: bool = False
 
     def cells(self, name: str) -> list[Any]:
         at = list(self.columns).index(name)
@@ -276,6 +278,8 @@ def bind(script: Script, arguments: Any, database: Database) -> Bound:
         documents = documents_in(to_eager(payload), notes) if notes else {}
         table = _plain_row(database.table, payload[0]) if is_row and not documents else None
         written = [table or _incoming(database.table, payload, dialect, documents=documents)]
+        if arguments.is_increment:
+            written = [written[0]._replace(is_increment=True)]
         written += [_incoming(database.table, keys, dialect) for keys in arguments.source_keys]
         return Bound([], written)
     is_object = isinstance(payload, Mapping)

@@ -12,7 +12,6 @@ from vgd_kernel.features.tables.api_client.conventions import CONVENTIONS, HEADE
 from vgd_kernel.features.tables.api_client.envelope import Envelope, Sign
 from vgd_kernel.features.tables.api_client.requests import Request
 from vgd_kernel.features.tables.api_client.responses import leaves
-from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.features.tables.steps.table import counted
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.toolkit.builder.names import snake_case
@@ -69,31 +68,26 @@ class Completeness:
             return False
         return self._skipped + self.count >= max(int(total.value) for total in self._totals)
 
-    def check(self, last: Envelope) -> None:
-        """Refuse to end after one page that announces others.
-
-        Raises:
-            FieldError: The pagination does not match the API.
-        """
+    def further_pages(self, last: Envelope) -> Sign | None:
+        """Return how the only page of a read announces others, which the pagination has missed."""
         if last.page.number > 1 or self._is_marked_as_last(last):
-            return
+            return None
         sign = last.more_by_words()
         if self._node.paging == "auto":
             sign = sign or last.more() or self._unreached_total(self.count)
-        if sign:
-            raise self.no_next_page(last, sign)
+        return sign
 
-    def no_next_page(self, last: Envelope, sign: Sign) -> FieldError:
+    def no_next_page(self, last: Envelope, sign: Sign) -> str:
         text = (
             f"Found no next page after {self.count:,} records of {self._first.address}, but the "
             f"response has {sign}. {self._advice(last)}"
         )
         if self._node.since:
             text += " If a job has run this load before, reset its watermark too."
-        return FieldError(text, field="paging")
+        return text
 
-    def warning(self, last: Envelope, *, is_confirmed: bool, repeats: int = 0) -> str:
-        """Return why a finished read may lack records, or an empty string.
+    def gap(self, last: Envelope, *, is_confirmed: bool, repeats: int = 0) -> str:
+        """Return how the API says that a finished read lacks records, or an empty string.
 
         Args:
             last: The last page.
@@ -105,10 +99,9 @@ class Completeness:
         if self._partial:
             advice = "Narrow the query, or try again later."
             return f"{read}, but the API left some out ({self._partial}). {advice}"
-        if is_confirmed:
+        if is_confirmed and not repeats:  # a repeat has counted toward the total
             return ""
-        # An empty page ends page numbers and offsets, whatever its flags say.
-        is_open = self._node.paging not in ("page", "offset") and not self._is_marked_as_last(last)
+        is_open = not is_confirmed and self._is_open(last)
         if is_open and (sign := last.more()):
             return f"{read}, but the last page has {sign}. {self._advice(last)}"
         if total := self._unreached_total(count) or self._unreached_matches(count):
@@ -120,14 +113,23 @@ class Completeness:
                 'narrow it; otherwise check "Pagination" (paging, and first_page if pages start '
                 "at 0)."
             )
+        return ""
+
+    def suspicion(self, last: Envelope) -> str:
+        """Return why only the size of a read's one page suggests more, or an empty string."""
+        read = f"Read {counted(self.count, 'record')} of {self._first.address}"
         if self._lacks_cursor(last):
             return (
                 f"{read} in one full page, which has no cursor at "
                 f'"{self._node.cursor_path}". {self._cursor_advice(last)}'
             )
-        if is_open and self._is_full_page(last):
+        if self._is_open(last) and self._is_full_page(last):
             return f"{read} in one page, which may be the API's limit. {self._advice(last)}"
         return ""
+
+    def _is_open(self, last: Envelope) -> bool:
+        # An empty page ends page numbers and offsets, whatever its flags say.
+        return self._node.paging not in ("page", "offset") and not self._is_marked_as_last(last)
 
     def _unreached_total(self, count: int) -> Sign | None:
         return _unreached(self._totals, self._skipped, count)

@@ -32,6 +32,7 @@ class Paginator:
         self._latest: Envelope | None = None
         self._empty_pages = 0
         self._is_confirmed = False
+        self._early_end = ""
         self._completeness = Completeness(node, request)
         self.first = request
         names = {"page": node.page_param, "offset": node.offset_param, "cursor": node.cursor_param}
@@ -46,7 +47,7 @@ class Paginator:
         """Return the request for the next page; None after the last one.
 
         Raises:
-            FieldError: The pages do not end, or end before the API says that they do.
+            FieldError: The pages do not end.
         """
         if page.records and self._latest and page.records == self._latest.page.records:
             raise FieldError(
@@ -62,11 +63,12 @@ class Paginator:
             return None
         request = self._next_request(envelope)
         if request is None or (request == page.request and not page.records):
+            sign = self._completeness.further_pages(envelope)
             if has_more:
                 path = self._node.has_more_path or self._node.total_path
                 sign = Sign(path, value_at(page.document, path))
-                raise self._completeness.no_next_page(envelope, sign)
-            self._completeness.check(envelope)
+            if sign:
+                self._early_end = self._completeness.no_next_page(envelope, sign)
             return None
         if not page.records and not has_more and self._completeness.has_reached_total():
             return None  # CKAN links to a next page forever
@@ -87,16 +89,21 @@ class Paginator:
             )
         return request
 
-    def warning(self, repeats: int = 0) -> str:
-        """Return why the finished read may lack records, or an empty string.
+    def gap(self, repeats: int = 0) -> str:
+        """Return how the API says that the finished read lacks records, or an empty string.
 
         Args:
             repeats: How many records have arrived twice.
         """
         assert self._latest, "a read has at least one page"
-        return self._completeness.warning(
+        return self._early_end or self._completeness.gap(
             self._latest, is_confirmed=self._is_confirmed, repeats=repeats
         )
+
+    def suspicion(self) -> str:
+        """Return why the finished read may lack records all the same, or an empty string."""
+        assert self._latest, "a read has at least one page"
+        return "" if self._is_confirmed else self._completeness.suspicion(self._latest)
 
     def _next_request(self, envelope: Envelope) -> Request | None:
         node, page = self._node, envelope.page

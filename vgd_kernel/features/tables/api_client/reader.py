@@ -32,6 +32,7 @@ from vgd_kernel.features.tables.incremental.deletions import key_names
 from vgd_kernel.features.tables.incremental.load import Increment, IncrementalLoad, first_window
 from vgd_kernel.features.tables.incremental.window import Window, digest
 from vgd_kernel.features.tables.preview import FieldError, Preview
+from vgd_kernel.features.tables.refusal import RefusalError, Remedy
 from vgd_kernel.features.tables.steps.handover import convert_payload
 from vgd_kernel.features.tables.steps.step import add_warnings
 from vgd_kernel.features.tables.steps.table import counted, no_column
@@ -51,6 +52,8 @@ if TYPE_CHECKING:
 
 PREVIEW_TIMEOUT_S = 15.0
 
+_ALLOW_PARTIAL = Remedy("Accept a partial read", "allow_partial=True", {"allowPartial": True})
+
 _PAGINATION_CHANGED = (
     "The pagination has changed since the watermark was stored, so earlier runs may have missed "
     'records. To load them, click "Reset watermark…" or call job.reset_watermarks().'
@@ -64,12 +67,14 @@ class _Pages:
     Attributes:
         extent: A phrase for the status.
         warning: Why records may be missing, or empty.
+        is_partial: The API itself has said so.
         has_shifted: Records have arrived twice, so others may be missing between the pages.
     """
 
     records: list[Record]
     extent: str
     warning: str
+    is_partial: bool
     has_shifted: bool
 
 
@@ -94,7 +99,7 @@ class ApiReader:
             if self._load:
                 reading, extent = await self._increment(self._load, url, templates)
             else:
-                pages = await self._all_pages(templates.request(node, url), templates)
+                pages = await self._accepted_pages(templates.request(node, url), templates)
                 reading, extent = await asyncio.to_thread(_table, node, pages.records), pages.extent
                 if pages.warning not in ("", self._last_warning):  # a polling flow is warned once
                     reading.warnings.append(pages.warning)
@@ -112,6 +117,12 @@ class ApiReader:
         msg["payload"] = reading.frame
         await convert_payload(msg, keeps_arrow=ctx.may_defer)
         return msg
+
+    async def _accepted_pages(self, first: Request, templates: Templates) -> _Pages:
+        pages = await self._all_pages(first, templates)
+        if pages.is_partial and not self._node.allow_partial:
+            raise RefusalError(pages.warning, _ALLOW_PARTIAL, field="paging")
+        return pages
 
     async def _all_pages(self, first: Request, templates: Templates) -> _Pages:
         node, ctx = self._node, self._ctx
@@ -134,7 +145,9 @@ class ApiReader:
         extent = counted(number, "page")
         if repeats := sum(map(len, pages)) - len(records):
             extent += f", {counted(repeats, 'record')} sent twice"
-        return _Pages(records, extent, paginator.warning(repeats), has_shifted=repeats > 0)
+        gap = paginator.gap(repeats)
+        warning = gap or paginator.suspicion()
+        return _Pages(records, extent, warning, is_partial=bool(gap), has_shifted=repeats > 0)
 
     async def _increment(
         self, load: IncrementalLoad, url: str, templates: Templates
@@ -145,7 +158,7 @@ class ApiReader:
         increment = await load.begin(_identity(node, url, templates), first_value, node.lookback)
         window = increment.window
         templates = _with_watermark(templates, window)
-        pages = await self._all_pages(_first_request(node, url, templates, window), templates)
+        pages = await self._accepted_pages(_first_request(node, url, templates, window), templates)
         records, proposal = await asyncio.to_thread(_new_records, window, pages.records, step)
         schema = window.start.schema if window.start else ""
         reading = await asyncio.to_thread(_table, node, records, schema)
@@ -228,7 +241,7 @@ def preview_first_page(node: ReadApi, send: Send, env: Lookup) -> Preview:
     records, notes, has_more = page.records, [], True
     try:
         has_more = paginator.after(page) is not None
-        if not has_more and (warning := paginator.warning()):
+        if not has_more and (warning := paginator.gap() or paginator.suspicion()):
             notes.append(warning)
         if node.since:
             records, _ = _new_records(window, records, "")

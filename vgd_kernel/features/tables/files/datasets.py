@@ -78,7 +78,8 @@ def _tables(path: Path, chosen: str) -> dict[str, list[str]]:
         kinds = dict(
             database.execute(
                 "SELECT name, type FROM sqlite_master WHERE type IN ('table', 'view') "
-                "AND name NOT LIKE 'sqlite!_%' ESCAPE '!' ORDER BY type, rowid"
+                "AND name NOT LIKE 'sqlite!_%' ESCAPE '!' AND name != 'vgd_message_ids' "
+                "ORDER BY type, rowid"
             )
         )
         names = list(kinds) if chosen == "*" else [chosen or next(iter(kinds))]

@@ -1,13 +1,8 @@
-"""The rules of *write table* for the records of *read api*, and of *sql* with a watermark.
-
-A job never reads a record again once its watermark has passed it, so replacing the file of an
-earlier run would lose that run's records.
-"""
+"""The rules of *write table* for the records of *read api*, and of *sql* with a watermark."""
 
 from __future__ import annotations
 
 import contextlib
-import hashlib
 from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -15,10 +10,9 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.features.tables.empty_lists import is_blank
 from vgd_kernel.features.tables.flow_checks import KEEP_INCREMENTS, apis_written_by
 from vgd_kernel.features.tables.formats.options import Options, TableError
+from vgd_kernel.features.tables.incremental.replacements import Replacements
 from vgd_kernel.model import Context
-from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.toolkit.runtime.platform_context import platform
-from vgd_kernel.toolkit.runtime.watermarks import RunWatermarks, WatermarkLog
 from vgd_kernel.toolkit.security.guard import guard_of
 from vgd_kernel.toolkit.values.deferred import is_deferred
 
@@ -31,9 +25,7 @@ class ApiFiles:
 
     def __init__(self, node: WriteTable, ctx: Context) -> None:
         self._node, self._ctx = node, platform(ctx)
-        self._log: WatermarkLog | None = None
-        with contextlib.suppress(PlatformError, KeyError):  # the run is not a job's
-            self._log = ctx.service(WatermarkLog)
+        self._replacements = Replacements(ctx)
 
     @cached_property
     def apis(self) -> list[Any]:
@@ -55,16 +47,12 @@ class ApiFiles:
         is_parquet = self._node.file_style().of(name).format == "parquet"
         if is_parquet and is_loaded and is_blank(table) and not self._exists(name):
             return False  # other programs cannot read Parquet without columns
-        if self._log is None or self._node.keeps_rows or not any(api.since for api in self.apis):
+        if self._node.keeps_rows or not any(api.since for api in self.apis):
             return True
-        run = self._log.read()
-        key = hashlib.sha256(name.encode()).hexdigest()  # a URL may contain a password
-        upstream = self._ctx.upstream()
-        has_watermark = any(not each.node or each.node in upstream for each in run.stored.values())
-        if not has_watermark or key in run.files:  # a first load has all records
+        if not self._replacements.must_be_new(name):
             return True
         if not self._exists(name):
-            self._log.add(RunWatermarks(files=[key]))
+            self._replacements.claim(name)
             return True
         if is_loaded and hasattr(table, "__len__") and not len(table):
             return False

@@ -315,7 +315,8 @@ def read_database(path: Path, options: Options, reading: Reading) -> Cells:
         with opened(path, access="ro") as database:
             listing = database.execute(
                 "SELECT name FROM sqlite_master WHERE type IN ('table', 'view') "
-                "AND name NOT LIKE 'sqlite!_%' ESCAPE '!' ORDER BY type, rowid"
+                "AND name NOT LIKE 'sqlite!_%' ESCAPE '!' AND name != 'vgd_message_ids' "
+                "ORDER BY type, rowid"
             )
             reading.sheets = [name for (name,) in listing]
             if not reading.sheets:

@@ -112,10 +112,17 @@ class IncrementalLoad:
         self._hold_after_error()
         stored, end = watermarks.stored.get(source), watermarks.proposed.get(source)
         start = stored or first_window(self._column, first_value).start
-        now = datetime.fromtimestamp(self._ctx.time(), UTC)
-        window = Window(self._column, start, end, lookback, first_value, now)
+        window = Window(self._column, start, end, lookback, first_value, self._now())
         self._reset_command = watermarks.reset_command(source, self._ctx.label)
         return Increment(source, window, stored, self._reset_command)
+
+    def _now(self) -> datetime:
+        """Return the time in the zone of the machine or of the job, whichever is further behind."""
+        times = [datetime.fromtimestamp(self._ctx.time(), UTC).astimezone()]
+        with contextlib.suppress(ValueError):  # the run is not a job's
+            due_time = datetime.fromisoformat(str(self._ctx.env(DUE_TIME_VARIABLE)))
+            times.append(times[0].astimezone(due_time.tzinfo))
+        return min(times, key=lambda time: time.replace(tzinfo=None))
 
     def offer_keys(self, read: ReadKeys) -> None:
         """Let the steps that store the latest read find its deleted rows."""

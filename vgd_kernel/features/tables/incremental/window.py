@@ -19,7 +19,13 @@ Rank = Any
 _DATE_LENGTH = len("2026-03-01")
 
 _CLOCK_TOLERANCE = timedelta(days=2)
-"""How far ahead a time may move a watermark. It allows for time zones and for dates."""
+"""A time that is further ahead is a mistake, and not due to a clock, a time zone or a date."""
+
+_UNIX_TIMES_AHEAD_S = 365 * 86_400
+"""A number that is up to this far ahead, as Unix time in seconds or milliseconds, may be one.
+
+If it is an ID instead, its record is only remembered by its hash for a while.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,8 +36,8 @@ class Window:
     share a second or a day, and some of them may appear after a run. A look-back extends that to a
     period, so its records are read again, but delivered only if they are new or have changed.
 
-    A time in the future, such as 2062 for 2026, would move the watermark past all later records.
-    Such a record is delivered, but only remembered by its hash.
+    A time in the future would move the watermark past later records, however little it is ahead.
+    Such a record is delivered, and remembered by its hash until its time has come.
 
     Attributes:
         start: The records up to this watermark were loaded before.
@@ -39,7 +45,8 @@ class Window:
             that steps which skip repeated writes get the same rows again.
         lookback: Seconds for times, and the column's own unit for numbers.
         first_value: Where the first load began. A look-back does not go beyond it.
-        now: The time of the read. Without it, no record is in the future.
+        now: The time of the read. Without it, no record is in the future. A time without a zone is
+            in the future if it is after either this clock time or that of UTC.
     """
 
     column: str
@@ -81,7 +88,11 @@ class Window:
         return _spelled_like(earliest, self.first_value) if first > earliest else self.first_value
 
     def select_rows(
-        self, values: Sequence[Any], fingerprint: Callable[[int], str], step: str
+        self,
+        values: Sequence[Any],
+        fingerprint: Callable[[int], str],
+        step: str,
+        start_fingerprint: Callable[[int], str] | None = None,
     ) -> tuple[list[int], Watermark | None]:
         """Return the positions of the rows in the window, and the watermark after them, if any.
 
@@ -90,6 +101,7 @@ class Window:
             fingerprint: Returns a hash of the row at a position. Only rows near a watermark need
                 one.
             step: The name of the source's node.
+            start_fingerprint: Leaves out the columns that are newer than the start, if any.
 
         Raises:
             FieldError: The values have no order.
@@ -105,15 +117,16 @@ class Window:
             )
         positions = list(range(len(ranks)))
         if self.start:
-            is_loaded = self._coverage(self.start, ranks, fingerprint)
+            is_loaded = self._coverage(self.start, ranks, start_fingerprint or fingerprint)
             positions = [position for position in positions if not is_loaded(position)]
         if self.end:
             positions = list(filter(self._coverage(self.end, ranks, fingerprint), positions))
-        if not positions:
+        if not (positions or start_fingerprint):
             return [], self._without_vanished(ranks, fingerprint)
 
         value = self.start.value if self.start else ""
-        if timely := [at for at in positions if not self._is_future(ranks[at])]:
+        # those of earlier runs count too, or a source that is always ahead would never move it
+        if timely := self._timely(values, ranks):
             newest = max(timely, key=ranks.__getitem__)
             if not value or ranks[newest] >= bounds[0]:  # else only late records have arrived
                 value = str(values[newest])
@@ -129,10 +142,11 @@ class Window:
         return positions, watermark
 
     def future_rows(self, values: Sequence[Any], watermark: Watermark) -> list[int]:
-        """Return the positions of the delivered values that have not moved their watermark."""
+        """Return the positions of the delivered times that are too far ahead to be true."""
         if not watermark.future:
             return []
-        return self._positions_after(watermark.value, list(map(self._rank, values)))
+        ranks = enumerate(map(self._rank, values))
+        return [at for at, rank in ranks if self._is_ahead(rank, _CLOCK_TOLERANCE)]
 
     def earlier_rows(self, values: Sequence[Any]) -> list[int]:
         """Return the positions of the values that are known to be lower than `lower_bound`."""
@@ -147,10 +161,29 @@ class Window:
         """Return whether the start is a time that is more than a period in the future."""
         if self.start is None or not self.is_bounded:
             return False
-        return self._is_future(self._rank(self.start.value), period)
+        return self._is_ahead(self._rank(self.start.value), period)
 
-    def _is_future(self, rank: Rank, tolerance: timedelta = _CLOCK_TOLERANCE) -> bool:
-        return self.now is not None and isinstance(rank, datetime) and rank - self.now > tolerance
+    def _is_ahead(self, rank: Rank, period: timedelta) -> bool:
+        return self.now is not None and isinstance(rank, datetime) and rank - self.now > period
+
+    def _timely(self, values: Sequence[Any], ranks: Sequence[Rank]) -> list[int]:
+        """Return the positions of the values that no later change can come before."""
+        if self.now is None or not ranks:
+            return list(range(len(ranks)))
+        if isinstance(ranks[0], Decimal):
+            low = Decimal(self.now.timestamp())
+            high = low + _UNIX_TIMES_AHEAD_S
+            low_ms, high_ms = low * 1000, high * 1000
+            return [
+                at for at, x in enumerate(ranks) if not (low < x < high or low_ms < x < high_ms)
+            ]
+        now, clock_time = self.now, min(self.now, self.now.replace(tzinfo=UTC))
+        return [
+            at
+            for at, rank in enumerate(ranks)
+            if rank <= clock_time
+            or (rank <= now and datetime.fromisoformat(str(values[at])).tzinfo)
+        ]
 
     def _positions_after(self, value: str, ranks: Sequence[Rank]) -> list[int]:
         highest = self._rank(value) if value else None

@@ -46,11 +46,13 @@ class ReadApi(NodeWithCredentials):
     times; times with an offset become UTC.
 
     **Pagination** follows a Link header or a next URL automatically. For page numbers, offsets and
-    cursors, choose the kind. Paths have dots, as in `meta.next`. If the API announces more records
-    than were read, the step fails or warns. So it does if the only page has a round size such as
-    1,000; choose **One page only** to confirm that this is all. The path `data.-1.id` is the ID of
+    cursors, choose the kind. Paths have dots, as in `meta.next`. The path `data.-1.id` is the ID of
     the last record, and `header:NAME` is a cursor in a header. An empty page that links to another
     does not end the read, up to 50 in a row.
+
+    If the API says that records are missing, the step fails. **Accept a partial read** makes that a
+    warning, for totals that are estimates. The step also warns if the only page has a round size
+    such as 1,000; choose **One page only** to confirm that this is all.
 
     Rate limits, HTTP 5xx and lost connections are retried, after as long as the server asks for,
     up to an hour. Any other error fails the step, and no rows are sent on. The variables
@@ -111,6 +113,7 @@ class ReadApi(NodeWithCredentials):
             "totalPath": hint(when=_PAGED, section="Last page"),
             "hasMorePath": hint(when=_PAGED, section="Last page"),
             "maxPages": hint(when=_PAGED, section="Last page"),
+            "allowPartial": hint(section="Last page"),
             "headers": hint(widget="pairs", section="Request"),
             "tokenHeader": hint(section="Request"),
             "body": hint(section="Request"),
@@ -184,6 +187,12 @@ class ReadApi(NodeWithCredentials):
         alias="maxPages",
         title="Page limit",
         description="The step fails if the API has more pages.",
+    )
+    allow_partial: bool = Field(
+        default=False,
+        alias="allowPartial",
+        title="Accept a partial read",
+        description="Only warns if the API says that records are missing. A watermark passes them.",
     )
     headers: dict[str, Text] = Field(default={}, title="Headers")
     token_header: Text = text_field(
