@@ -11,7 +11,7 @@ METHODS = {
     "vgd_kernel.features.healing.client": "healing heal apply_action undo_action set_healing_rule set_aside resend resend_all drop_set_aside",
     "vgd_kernel.features.history.client": "run_history message_history retry_run",
     "vgd_kernel.features.hub.client": "spaces shared_with_me shares share plain_secrets hidden_values _item_query confirm_shares unshare withdraw _shares_of files file put_file remove_file bring _with_own_secrets usage limits set_limits remove_limits",
-    "vgd_kernel.features.jobs.client": "bring _send_mail create_job jobs job change_job find_job review_job approve_job pause_job resume_job watermarks reset_watermarks job_form remove_job run_job retry_warnings backfill backfills backfill_status cancel_backfill dataset_map dataset refresh_plan start_refresh wait_refresh send_event cancel_run run_log runs wait_run _get_run report form_url report_url",
+    "vgd_kernel.features.jobs.client": "bring _send_mail create_job jobs job change_job find_job review_job approve_job pause_job resume_job watermarks reset_watermarks job_form remove_job run_job retry_warnings backfill backfills backfill_status cancel_backfill dataset_map dataset clear_doubled refresh_plan start_refresh wait_refresh send_event cancel_run run_log runs wait_run _get_run report form_url report_url",
     "vgd_kernel.features.mesh.client": "mesh mesh_history",
     "vgd_kernel.features.monitoring.client": "operations series alerts alert_rules acknowledge silence unsilence",
     "vgd_kernel.features.servers.client": "servers server_token remove_server dissolve_servers",

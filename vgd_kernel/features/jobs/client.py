@@ -195,6 +195,10 @@ class JobCalls(BaseClient):
         """Return a dataset with its jobs' ``accesses``, given its name, path or table."""
         return self._call("GET", "datasets/lookup", params={"name": name})
 
+    def clear_doubled(self, name: str) -> Json:
+        """Confirm that a dataset no longer has doubled rows, and return it."""
+        return self._call("POST", "datasets/clear-doubled", json={"name": name})
+
     def refresh_plan(self, names: Iterable[str] = ()) -> Json:
         """Return the ``steps`` that would bring some stale datasets up to date; by default, all."""
         return self._call("GET", "datasets/refresh-plan", params={"name": list(names)})

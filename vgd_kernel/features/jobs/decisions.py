@@ -110,11 +110,12 @@ def new_run(
     reason = refusal or ("" if due.get("backfill") else _refusal(job, busy, limits))
     if reason:
         return _skipped_run(job, scheduled, reason, id).model_copy(update=due)
-    parameters = dict(job.parameters)
+    parameters, supplied = dict(job.parameters), tuple[str, ...]()
     if isinstance(job.trigger, EventTrigger) and job.trigger.parameter:
         parameters[job.trigger.parameter] = value
+        supplied = (job.trigger.parameter,)
     run = JobRun(id=id, job=job.id, scheduled=scheduled, cause=cause, parameters=parameters)
-    return run.model_copy(update=due)
+    return run.model_copy(update={**due, "supplied": supplied})
 
 
 def _refusal(job: Job, busy: int, limits: Limits) -> str:

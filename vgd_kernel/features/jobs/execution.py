@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any, Protocol, TypeVar
 
+from vgd_kernel.features.jobs.datasets.revisions import revision_of
 from vgd_kernel.features.jobs.decisions import Limits, follows, new_run, next_try_s
 from vgd_kernel.features.jobs.follow_up import completed_days, day_update
 from vgd_kernel.features.jobs.histories import trim_histories
@@ -243,9 +244,11 @@ class Execution:
             run = await asyncio.to_thread(self._launcher.with_due_time, job, run)
         except VgdError as problem:
             return await self._failed(job, _with_failure(run, problem), str(problem))
-        run = run.model_copy(
-            update={"state": "running", "started": now, "error": "", "folder": folder}
+        revision = await asyncio.to_thread(
+            revision_of, job, self._store, self._launcher.root, is_starting=True
         )
+        started = {"state": "running", "started": now, "folder": folder, "revision": revision}
+        run = run.model_copy(update={**started, "error": ""})
         await self.write(partial(self._store[RunTable].save, run))
         task = asyncio.get_running_loop().create_task(self._call(job, run, resumes, fills))
         self._active[run.id] = task

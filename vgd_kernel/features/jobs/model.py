@@ -23,6 +23,9 @@ AttachmentKind = Literal["html", "pdf", "tables"]
 ENDED = frozenset({"succeeded", "failed", "cancelled", "skipped"})
 """States in which a run does not change any more."""
 
+ALREADY_APPENDED = "Already appended"
+"""The ``error_type`` of a run that was refused because another has loaded its day."""
+
 MAX_RETRIES = 1000
 """A higher number is probably a typo."""
 
@@ -333,6 +336,8 @@ class JobRun(_Part):
         started: When its last attempt started; None until then.
         finished: When it ended; None until then.
         parameters: The values for the target.
+        supplied: The names of those that its trigger or caller supplied; the others are its job's.
+        revision: A digest of its job's steps when its last attempt started.
         resumes: Id of the run that it resumes, if any.
         retry_of: Id of the run that it continues from the failed node, if any.
         within: Id of the run that started it and waits for it, if any.
@@ -360,9 +365,12 @@ class JobRun(_Part):
     backfill: str = ""
     after: tuple[str, ...] = ()
     refresh: str = ""
+    appended_before: tuple[str, ...] = ()
     started: float | None = None
     finished: float | None = None
     parameters: dict[str, Any] = Field(default_factory=dict)
+    supplied: tuple[str, ...] = ()
+    revision: str = ""
     resumes: str = ""
     retry_of: str = ""
     within: str = ""

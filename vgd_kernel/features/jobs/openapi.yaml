@@ -714,7 +714,7 @@ paths:
           description: The dataset.
           content:
             application/json:
-              schema:
+              schema: &datasetDetails
                 allOf:
                   - {$ref: "#/components/schemas/Dataset"}
                   - type: object
@@ -722,6 +722,28 @@ paths:
                     properties:
                       accesses: {type: array, items: {$ref: "#/components/schemas/DatasetAccess"}, description: "The latest read and write of each job, newest first."}
                       inputs: {type: array, items: {type: string}, description: The names of the datasets that it was computed from.}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+  /datasets/clear-doubled:
+    post:
+      summary: Confirm that a dataset no longer has doubled rows. The results that were computed from it become stale.
+      operationId: clearDoubled
+      x-permission: jobs:run
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [name]
+              additionalProperties: false
+              properties:
+                name: {type: string, description: "Its name or label, or the end of its name."}
+      responses:
+        "200":
+          description: The dataset.
+          content: {application/json: {schema: *datasetDetails}}
         "400": {$ref: "#/components/responses/Refused"}
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
@@ -739,7 +761,7 @@ paths:
         "404": {$ref: "#/components/responses/Refused"}
   /datasets/refreshes:
     post:
-      summary: Bring stale datasets up to date, by running each job of the plan once, in order.
+      summary: Bring stale datasets up to date, by running the steps of the plan in order.
       operationId: startRefresh
       x-permission: jobs:run
       requestBody:
@@ -1000,8 +1022,11 @@ components:
         due_parameter: {type: string, description: Name of the parameter that gets the due time.}
         backfill: {type: string, description: The ID of the backfill that it belongs to.}
         after: {type: array, items: {type: string}, description: The IDs of the runs of several upstream jobs that triggered it.}
+        supplied: {type: array, items: {type: string}, description: The names of the parameters that its trigger or caller supplied.}
+        revision: {type: string, description: A digest of its job's steps when it started.}
         resumes: {type: string, description: The ID of the run that it resumes.}
         refresh: {type: string, description: "The ID of the refresh that it belongs to, if any."}
+        appended_before: {type: array, items: {type: string}}
         retry_of: {type: string, description: The ID of the run that it retries from the failed node.}
         note: {type: string, description: "In the response to a retry: what the retry does."}
         within: {type: string, description: The ID of the parent run that waits for it.}
@@ -1068,7 +1093,7 @@ components:
             required: [kind, text, job, dataset]
             additionalProperties: false
             properties:
-              kind: {type: string, enum: [failed, overdue, changed, due_time, missing, stale_input, unknown, unknown_input]}
+              kind: {type: string, enum: [failed, overdue, changed, edited, due_time, missing, stale_input, unknown, doubled, unknown_input]}
               text: {type: string}
               job: {type: string, description: "The ID of the job whose result is affected; may be empty."}
               dataset: {type: string, description: "The name of the input; may be empty."}
@@ -1100,10 +1125,10 @@ components:
         state: {type: string, enum: [planned, running, succeeded, failed]}
         steps:
           type: array
-          description: One run of each job, in order. A step is skipped if one that it depends on has not succeeded.
+          description: The runs, in order; a job has one for each of its stale days. A step is skipped if one that it depends on has not succeeded.
           items:
             type: object
-            required: [job, name, due_time, reason, datasets, after, effects, run, state, error]
+            required: [job, name, due_time, reason, datasets, after, effects, parameters, run, state, error]
             additionalProperties: false
             properties:
               job: {type: string}
@@ -1113,6 +1138,7 @@ components:
               datasets: {type: array, items: {type: string}, description: The labels of the stale datasets that it writes.}
               after: {type: array, items: {type: string}, description: The IDs of the plan's jobs that it depends on.}
               effects: {type: array, items: {type: string}, description: "What it repeats, such as `appends to orders`. A job with effects needs confirmation."}
+              parameters: {type: object, description: "The job's current parameters, overlaid by those that the stale run's trigger or caller supplied."}
               run: {type: string, description: The run ID; empty until it is queued.}
               state: {type: string, enum: [planned, running, succeeded, failed, cancelled, skipped]}
               error: {type: string}

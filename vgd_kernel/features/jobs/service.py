@@ -384,6 +384,7 @@ class Schedule:
             cause=cause,
             resumes=resumes,
             within=within,
+            supplied=tuple(dict.fromkeys([*(earlier.supplied if earlier else ()), *values])),
             traceparent=traceparent,
             parameters=defaults | values,
         )
@@ -406,6 +407,7 @@ class Schedule:
         same = {"job", "due_time", "due_parameter", "parameters"}
         run = JobRun(
             id=_new_id(), scheduled=self._clock(), cause=cause, retry_of=failed.id,
+            supplied=failed.supplied,
             folder=self._launcher.new_folder(job), **failed.model_dump(include=same),
         )  # fmt: skip
         await asyncio.to_thread(prepare_retry, self._validator.root, failed, history, run.folder)

@@ -127,6 +127,25 @@ class Warehouse:
             await self.schedule.run_now(self.ids[name], parameters, due_time=due)
             await self.idle()
 
+    def edit(self, name, **cell):
+        """Add a code cell to a job's notebook, or without a ``source`` change its last one."""
+        file = self.root / f"{name}.ipynb"
+        notebook = json.loads(file.read_text())
+        notebook["cells"] += [{"cell_type": "code", "metadata": {}}] if "source" in cell else []
+        notebook["cells"][-1] |= cell
+        file.write_text(json.dumps(notebook))
+
+    async def cancel_backfill(self, name, first, last):
+        """Cancel a backfill while its first run has done nothing yet, and the others are queued."""
+        job, function = await self.schedule.get(self.ids[name]), self.functions[name]
+        self.functions[name] = lambda work: None
+        has_begun, _ = self.hold(name)
+        started = await self.schedule.backfills.start(job, first, last, rerun=True)
+        await has_begun.wait()
+        await self.schedule.backfills.cancel(job, started["backfill"]["id"], "Canceled.")
+        self.functions[name] = function
+        del self.gates[name]
+
     async def idle(self):
         while unfinished := self.store[RunTable].unfinished():
             await self.schedule.wait(unfinished[0][0].id, timeout_s=30)

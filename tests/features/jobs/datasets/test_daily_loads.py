@@ -66,10 +66,10 @@ async def test_a_day_that_fails_again_does_not_block_the_other_days(warehouse):
     assert reasons(warehouse) == [f"The last run of job load for {FIRST}, {THIRD} failed."]
     warehouse.failing = {"load"}
     await warehouse.refresh()
-    assert warehouse.ran == [("load", FIRST)]
+    assert warehouse.ran == [("load", FIRST), ("load", THIRD)]
     warehouse.failing = set()
     await warehouse.refresh()
-    assert reasons(warehouse) == [f"The last run of job load for {FIRST} failed."]
+    assert warehouse.outdated() == {}
 
 
 @pytest.mark.parametrize("options", [{"mode": "replace"}, {"has_watermark": True}])

@@ -1,4 +1,4 @@
-"""A refresh runs each job once, in order, for the stale run's due time."""
+"""A refresh runs the jobs in order, for the due times of the stale runs."""
 
 import pytest
 

@@ -203,9 +203,8 @@ async def test_tonight_s_run_does_not_hide_a_day_that_was_loaded_again_or_late(w
     await warehouse.go("load mart", "2025-12-04")
     (reason,) = warehouse.datasets()["mart"]["reasons"]
     assert "has not run for 2025-12-01, 2025-12-02 since job load" in reason["text"]
-    for day in ("01", "02"):
-        await warehouse.refresh()
-        assert warehouse.ran == [("mart", f"2025-12-{day}")]
+    await warehouse.refresh()
+    assert warehouse.ran == [("mart", "2025-12-01"), ("mart", "2025-12-02")]
     assert warehouse.outdated() == {}
 
 

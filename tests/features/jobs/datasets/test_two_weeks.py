@@ -50,7 +50,7 @@ class Data:
 @pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", range(4))
 async def test_each_mart_is_right_or_not_fresh_and_none_is_marked_without_a_cause(warehouse, seed):
-    rng, data, failed = random.Random(seed), Data(), set()
+    rng, data, failed, edited = random.Random(seed), Data(), set(), set()
     for name in LOADS:
         await warehouse.add(name, data.load(name), trigger=DAILY)
     await warehouse.add("whole", data.mart("whole"))
@@ -63,7 +63,8 @@ async def test_each_mart_is_right_or_not_fresh_and_none_is_marked_without_a_caus
         for name in data.marts.keys() & datasets.keys():
             is_right = data.marts[name] == data.recomputed()
             states.add(datasets[name]["state"])
-            assert (datasets[name]["state"] == "fresh") == (is_right and not failed), name
+            is_fresh = is_right and not failed and name not in edited
+            assert (datasets[name]["state"] == "fresh") == is_fresh, datasets[name]
 
     async def load(name, day, *, fails=False):
         warehouse.failing = {name} if fails else set()
@@ -77,19 +78,39 @@ async def test_each_mart_is_right_or_not_fresh_and_none_is_marked_without_a_caus
         late = []
         for name in LOADS:
             data.sources[name][day] = 1
-            fate = rng.choice(["on time"] * 3 + ["late", "failed"]) if number else "on time"
+            fate = (
+                rng.choice(["on time"] * 3 + ["late", "failed", "canceled"])
+                if number
+                else "on time"
+            )
             late += [name] if fate == "late" else []
-            if fate != "late":
+            if fate == "canceled":
+                await warehouse.cancel_backfill(name, day, day)
+                failed.add((name, day))
+                check()
+            elif fate != "late":
                 await load(name, day, fails=fate == "failed")
         await warehouse.go("whole daily", day)
+        edited.clear()
         check()
         for name in late:
             await load(name, day)
         name, past = rng.choice(LOADS), rng.choice(days[: number + 1])
         data.sources[name][past] += rng.choice([0, 1])
         await load(name, past)
-        if number == 6:
+        if number == 6:  # between a write and the end of its run
+            data.sources["orders"][day] += 1
+            has_written, _ = warehouse.hold("orders")
+            await warehouse.schedule.run_now(warehouse.ids["orders"], due_time=day)
+            await has_written.wait()
+            warehouse.gates.clear()
             await warehouse.restart()
+            await warehouse.idle()
+            failed.discard(("orders", day))
+            check()
+        if number in (4, 13):
+            warehouse.edit("whole", source=f"version = {number}")
+            edited.add("whole")
             check()
         if number == 9:
             job = await warehouse.schedule.get(warehouse.ids["payments"])
@@ -98,9 +119,8 @@ async def test_each_mart_is_right_or_not_fresh_and_none_is_marked_without_a_caus
             failed.difference_update(("payments", each) for each in days)
             check()
 
-    for _ in days * 2:  # each failed day, and each outdated day of the daily mart, needs a refresh
-        if warehouse.outdated():
-            await warehouse.refresh(confirm="follower")
+    await warehouse.refresh(confirm="follower")
     failed.clear()
+    edited.clear()
     check()
     assert (warehouse.outdated(), states) == ({}, {"fresh", "stale"})

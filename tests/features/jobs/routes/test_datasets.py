@@ -80,6 +80,12 @@ async def test_a_stale_dataset_is_found_and_refreshed_over_rest(call, stale_mart
     assert (await call("POST", "/datasets/refreshes", body={}))["steps"] == []
     await call("GET", path, refresh="other", expect=404)
 
+    doubled = await call("GET", "/datasets/lookup", query={"name": "totals"})
+    assert [each["kind"] for each in doubled["reasons"]] == ["doubled"]
+    clear = {"body": {"name": "totals"}}
+    assert (await call("POST", "/datasets/clear-doubled", **clear))["state"] == "fresh"
+    await call("POST", "/datasets/clear-doubled", **clear, expect=400)
+
 
 async def test_the_command_shows_the_plan_and_needs_yes_to_append(stale_mart, connected, capsys):
     async def data(arguments, expect=0):
@@ -95,6 +101,8 @@ async def test_the_command_shows_the_plan_and_needs_yes_to_append(stale_mart, co
     assert "Add --yes to confirm" in await data("refresh totals", expect=1)
     assert "succeeded" in await data("refresh totals --yes")
     assert await data("refresh") == "Nothing is stale.\n"
+    assert 'vgd data clear-doubled "shop.public.totals"' in await data("show totals")
+    assert "(table): fresh" in await data("clear-doubled totals")
 
 
 async def test_python_shows_the_plan_and_needs_confirmation_to_append(stale_mart, connected):
@@ -110,6 +118,7 @@ async def test_python_shows_the_plan_and_needs_confirmation_to_append(stale_mart
             plan.run()
         assert plan.run(confirm=True)["state"] == "succeeded"
         assert "stale" not in vgd.datasets()._repr_html_()
+        assert datasets.clear_doubled("totals")["state"] == "fresh"
 
     await stale_mart()
     await asyncio.to_thread(use)

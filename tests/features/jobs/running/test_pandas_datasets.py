@@ -10,7 +10,10 @@ from vgd_kernel.features.jobs.datasets.local_files import LocalFiles
 from vgd_kernel.toolkit.runtime.append_log import run_appends
 from vgd_kernel.toolkit.runtime.datasets import read_accesses
 
-pytestmark = pytest.mark.integration
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.skipif(sys.platform == "win32", reason="needs fork"),
+]
 
 PROGRAM = """
 import json, os, sys

@@ -17,7 +17,12 @@ if TYPE_CHECKING:
 
 NAME = "data"
 HELP = "show the files and tables that jobs read and write, and bring stale ones up to date"
-PERMISSION = {"list": "jobs:read", "show": "jobs:read", "refresh": "jobs:run"}
+PERMISSION = {
+    "list": "jobs:read",
+    "show": "jobs:read",
+    "refresh": "jobs:run",
+    "clear-doubled": "jobs:run",
+}
 
 POLL_S = 0.5
 
@@ -25,6 +30,7 @@ _VERBS = {
     "list": "list the datasets with their states, writers and readers",
     "show": "show who writes and reads a dataset, when, and why it is stale",
     "refresh": "show the jobs that would update stale datasets, and run them after confirmation",
+    "clear-doubled": "confirm that a dataset no longer has doubled rows; no data is changed",
 }
 _NAME = "a path, a table, or a full name"
 
@@ -33,7 +39,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
     parsers = {v: verbs.add_parser(v, help=text, description=text) for v, text in _VERBS.items()}
     parsers["list"].add_argument("--stale", action="store_true", help="list only stale datasets")
-    parsers["show"].add_argument("name", metavar="NAME", help=_NAME)
+    for verb in ("show", "clear-doubled"):
+        parsers[verb].add_argument("name", metavar="NAME", help=_NAME)
     refresh = parsers["refresh"]
     refresh.add_argument("names", metavar="NAME", nargs="*", help=f"{_NAME} (default: all)")
     how = refresh.add_mutually_exclusive_group()
@@ -52,6 +59,8 @@ def run(arguments: argparse.Namespace) -> int:
             return _refresh(client, arguments)
         if arguments.verb == "list":
             _list(client.dataset_map(), arguments)
+        elif arguments.verb == "clear-doubled":
+            _show(client.clear_doubled(arguments.name), as_json=arguments.json)
         else:
             _show(client.dataset(arguments.name), as_json=arguments.json)
     return 0
@@ -132,7 +141,7 @@ def _is_confirmed(plan: dict[str, Any], *, as_json: bool) -> bool:
 
 def _watch(client: Client, refresh: dict[str, Any]) -> dict[str, Any]:
     try:
-        with Progress("refresh", unit="jobs") as show:
+        with Progress("refresh", unit="runs") as show:
             while refresh["state"] == "running":
                 steps = refresh["steps"]
                 done = sum(step["state"] not in ("planned", "running") for step in steps)

@@ -10,6 +10,7 @@ gateway limits each request to the shared jobs.
 - `records`: each job's latest writes, with the reads behind them. `store.datasets` stores them.
 - `lineage`: the inputs of each write, through views, patterns and folders.
 - `staleness`: the rules for a dataset's state. `refresh_plan`: the jobs that update stale ones.
+- `revisions`: the digest of a job's steps, which shows that it was edited.
 - `views`: the JSON of the map and of one dataset. `listings`: its tables for users.
-- `catalog` and `local_files` gather the facts, and `refreshes` runs a plan. Only these do I/O.
+- `catalog` and `local_files` gather the facts, and `refreshes` runs a plan.
 """

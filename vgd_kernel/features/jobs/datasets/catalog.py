@@ -5,16 +5,24 @@ from pathlib import Path
 
 from vgd_kernel.features.jobs.datasets.lineage import Lineage
 from vgd_kernel.features.jobs.datasets.local_files import LocalFiles
-from vgd_kernel.features.jobs.datasets.records import JobDatasets, adds_rows, dated_reads, with_run
+from vgd_kernel.features.jobs.datasets.records import (
+    JobDatasets,
+    adds_rows,
+    dated_reads,
+    earlier_paths,
+    with_run,
+)
+from vgd_kernel.features.jobs.datasets.revisions import revision_of
 from vgd_kernel.features.jobs.datasets.staleness import JobStatus, Staleness, missed_due_time
 from vgd_kernel.features.jobs.datasets.views import View
-from vgd_kernel.features.jobs.model import Job, JobRun
+from vgd_kernel.features.jobs.model import ALREADY_APPENDED, Job
 from vgd_kernel.features.jobs.running.cache import has_dated_file_names, reads_due_time
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.store.datasets import DatasetTable, RunDatasets
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.features.jobs.store.watermarks import WatermarkTable
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.services import DUE_TIME_VARIABLE
 from vgd_kernel.services.store import Store
 
@@ -43,34 +51,52 @@ class Catalog:
         records = self._store[DatasetTable].all(self._root)
         for run in unfinished:  # what they have committed counts already
             record = records.get(run.job) or JobDatasets()
-            accesses = RunDatasets.read(self._root, run).accesses
-            if accesses and run.id not in record.runs:
-                records[run.job] = with_run(record, run, accesses)
+            own = RunDatasets.read(self._root, run)
+            if own.accesses and run.id not in record.runs:
+                records[run.job] = with_run(record, run, own.accesses, own.doubled)
 
         busy, last = {run.job for run in unfinished}, runs.last()
         successes, now = runs.newest_times("succeeded"), self._clock()
         incremental = self._store[WatermarkTable].shown().keys()
-        jobs = {
-            job.id: JobStatus(
+        jobs = {}
+        for job in (row.job for row in self._store[JobTable].all()):
+            record, run = records.get(job.id) or JobDatasets(), last.get(job.id)
+            missed = missed_due_time(job, successes.get(job.id), now)
+            is_loaded = run and run.error_type == ALREADY_APPENDED and run.due_time == missed
+            failed = runs.failed_days(job.id) if adds_rows(record.writes) else []
+            is_daily = bool(failed or earlier_paths(record)) and self._uses_due_time(job, record)
+            jobs[job.id] = JobStatus(
                 job,
-                last_run=last.get(job.id),
-                last_end=runs.last_end(job.id),
-                missed=missed_due_time(job, successes.get(job.id), now),
+                last_run=run,
+                last_end=runs.last_end(job.id, with_repeats=False),
+                missed="" if is_loaded else missed,
                 is_busy=job.id in busy,
                 has_watermark=job.id in incremental,
-                failed_days=self._failed_days(job, records.get(job.id)),
+                failed_days=failed if is_daily else (),
+                earlier_paths=earlier_paths(record) if is_daily else (),
+                revision=revision_of(job, self._store, self._root) if record.writes else "",
             )
-            for job in (row.job for row in self._store[JobTable].all())
-        }
         states = Staleness(Lineage(records, jobs), jobs, LocalFiles())
         return View(states, self._root.as_posix(), only)
 
-    def _failed_days(self, job: Job, record: JobDatasets | None) -> list[JobRun]:
-        """Return the failures that no run for another day makes up for."""
-        if record is None or not adds_rows(record.writes):
-            return []
-        failed = self._store[RunTable].failed_days(job.id)
-        return failed if failed and self._uses_due_time(job, record) else []
+    def clear_doubled(self, text: str) -> str:
+        """Record that a user has checked a dataset for doubled rows; return its full name.
+
+        Raises:
+            FlowError: There is no such dataset, or it is not marked.
+        """
+        view = self.view()
+        name = view.find(text)
+        writers = [each.job for each in view.states.reasons[name] if each.kind == "doubled"]
+        if not writers:
+            raise FlowError(
+                f"{view.labels[name]} is not marked as doubled. If it is built from a doubled "
+                "dataset, clear that one."
+            )
+        if any(view.states.jobs[id].is_busy for id in writers if id in view.states.jobs):
+            raise FlowError(f"A job is writing {view.labels[name]}. Wait until its run has ended.")
+        self._store[DatasetTable].clear_doubled(name, self._root, self._clock())
+        return name
 
     def _uses_due_time(self, job: Job, record: JobDatasets) -> bool:
         has_days = any(write.days for write in record.writes.values())

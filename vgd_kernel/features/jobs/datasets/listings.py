@@ -8,7 +8,7 @@ Json = Mapping[str, Any]
 
 DATASET_COLUMNS = ("dataset", "kind", "state", "written", "rows", "writers", "readers", "why")
 ACCESS_COLUMNS = ("action", "job", "time", "rows", "due", "step", "run")
-PLAN_COLUMNS = ("job", "due", "effects", "why")
+PLAN_COLUMNS = ("job", "due", "parameters", "effects", "why")
 RESULT_COLUMNS = ("job", "due", "state", "run", "error")
 
 NO_DATASETS = "No job has recorded a dataset yet. Run a job that reads or writes one."
@@ -65,6 +65,7 @@ def step_row(step: Json) -> dict[str, Any]:
         **step,
         "job": step["name"],
         "due": step["due_time"].replace("T", " "),
+        "parameters": ", ".join(f"{k}={v!r}" for k, v in step["parameters"].items()),
         "effects": "; ".join(step["effects"]),
         "why": step["reason"],
     }
@@ -78,7 +79,7 @@ def plan_remarks(plan: Json) -> list[str]:
 
 def effects_text(plan: Json) -> str:
     """Return a sentence for each job that needs confirmation."""
-    steps = (step for step in plan["steps"] if step["effects"])
+    steps = {step["job"]: step for step in plan["steps"] if step["effects"]}.values()
     return " ".join(f"Job {step['name']} {' and '.join(step['effects'])}." for step in steps)
 
 

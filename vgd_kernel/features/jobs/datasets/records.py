@@ -1,11 +1,12 @@
 """A job's record of its datasets, which outlives its runs. No I/O."""
 
+import hashlib
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from functools import reduce
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from pydantic import BaseModel, ConfigDict
 
@@ -53,13 +54,23 @@ class DatedFile(NamedTuple):
 
 
 class RecordedRun(_Record):
-    """The reads and sends of a run. ``unknown`` says why its datasets are not fully known."""
+    """The reads and sends of a run.
+
+    Attributes:
+        unknown: Why its datasets are not fully known.
+        revision: That of its job's steps.
+        supplied: The parameters that did not come from its job, with the one for the due time.
+        parameters: The `parameters_digest` of the others.
+    """
 
     state: str
     due_time: str
     reads: tuple[DatasetAccess, ...]
     sends: tuple[DatasetAccess, ...]
     unknown: str
+    revision: str = ""
+    supplied: tuple[str, ...] = ()
+    parameters: str = ""
 
 
 class Write(_Record):
@@ -70,6 +81,7 @@ class Write(_Record):
         changed: When the job last changed the dataset; 0 if it never has.
         changed_by: The ID of the run that did.
         days: By due date, if the job takes its due time as a parameter or reads a dated path.
+        doubled: By due time, when a run appended rows that may have been there already.
     """
 
     access: DatasetAccess
@@ -77,6 +89,14 @@ class Write(_Record):
     changed: float
     changed_by: str
     days: dict[str, Day]
+    doubled: dict[str, float] = {}
+
+    def cleared(self, now: float) -> Write:
+        """Return it without doubled rows. What was computed from those is then outdated."""
+        dates = {due_time[:10] for due_time in self.doubled}
+        days = {d: x._replace(changed=now) if d in dates else x for d, x in self.days.items()}
+        update = {"doubled": {}, "changed": now, "changed_by": "", "days": days}
+        return self.model_copy(update=update)
 
 
 class JobDatasets(_Record):
@@ -88,7 +108,7 @@ class JobDatasets(_Record):
         writes: By the name of the dataset.
         runs: The runs that `writes` and `recent` refer to, by ID.
         recent: The IDs of the last successful run, and of the last run if that is another.
-        dated_files: For each path with a date that it adds rows from, the files by their paths.
+        dated_files: For each path that it adds rows from, the files by their paths.
     """
 
     name: str = ""
@@ -99,14 +119,31 @@ class JobDatasets(_Record):
     dated_files: dict[str, dict[str, DatedFile]] = {}
 
 
-def with_run(record: JobDatasets, run: JobRun, accesses: Sequence[DatasetAccess]) -> JobDatasets:
-    """Return a job's record with the accesses of a run, whether or not that has succeeded."""
+def parameters_digest(parameters: Mapping[str, Any], supplied: Collection[str]) -> str:
+    own = {name: value for name, value in parameters.items() if name not in supplied}
+    return hashlib.sha256(json.dumps(own, sort_keys=True, default=str).encode()).hexdigest()[:16]
+
+
+def with_run(
+    record: JobDatasets,
+    run: JobRun,
+    accesses: Sequence[DatasetAccess],
+    doubled: Collection[str] = (),
+) -> JobDatasets:
+    """Return a job's record with the accesses of a run, whether or not that has succeeded.
+
+    ``doubled`` names the datasets to which an earlier attempt may have appended the same rows.
+    """
+    supplied = (*run.supplied, run.due_parameter)
     recorded = RecordedRun(
         state=run.state,
         due_time=run.due_time,
         reads=tuple(each for each in accesses if each.action == "read"),
         sends=tuple(each for each in accesses if each.action == "send"),
         unknown=next((f'step "{a.step}": {a.unknown}' for a in accesses if a.unknown), ""),
+        revision=run.revision,
+        supplied=supplied,
+        parameters=parameters_digest(run.parameters, supplied),
     )
     by_dataset: dict[str, list[DatasetAccess]] = {}
     for access in sorted(accesses, key=lambda each: each.time):
@@ -114,7 +151,8 @@ def with_run(record: JobDatasets, run: JobRun, accesses: Sequence[DatasetAccess]
             by_dataset.setdefault(str(access.dataset), []).append(access)
     writes = dict(record.writes)
     for name, steps in by_dataset.items():
-        writes[name] = _next_write(writes.get(name), steps, run, recorded)
+        is_repeat = name in doubled or name in run.appended_before
+        writes[name] = _next_write(writes.get(name), steps, run, recorded, is_repeat=is_repeat)
     newest = sorted(writes.items(), key=lambda item: item[1].access.time)
     writes = dict(newest[-MAX_WRITES - len(by_dataset) :])
 
@@ -137,25 +175,39 @@ def dated_reads(run: RecordedRun) -> list[DatasetAccess]:
     return [read for read in run.reads if DATE.search(read.dataset.name)]
 
 
+def earlier_paths(record: JobDatasets) -> list[str]:
+    """Return the paths without a date placeholder that only earlier runs of a job have read."""
+    successes = (record.runs[id] for id in record.recent if record.runs[id].state == "succeeded")
+    latest = {str(read.dataset) for run in successes for read in run.reads}
+    return [name for name in record.dated_files if name not in latest and not DATE.search(name)]
+
+
 def _dated_files(record: JobDatasets, run: RecordedRun) -> dict[str, dict[str, DatedFile]]:
     """Return the files of earlier due times with those of a successful run."""
     by_name = {
         name: {path: file for path, file in files.items() if file.due_time != run.due_time}
         for name, files in record.dated_files.items()
     }
-    for read in dated_reads(run):
-        files = by_name.setdefault(str(read.dataset), {})
+    for read in (each for each in run.reads if each.dataset.kind == "file"):
+        if not DATE.search(name := str(read.dataset)):  # code may have put the day into the path
+            by_name.pop(name, None)
+        files = by_name.setdefault(name, {})
         files |= {x.path: DatedFile(run.due_time, x.size, x.mtime_ns) for x in read.files}
     dates = {file.due_time[:10] for files in by_name.values() for file in files.values()}
     oldest = min(sorted(dates)[-MAX_DAYS:], default="")
     for name, files in by_name.items():
         newest = sorted(files.items(), key=lambda item: item[1])[-MAX_DATED_FILES:]
         by_name[name] = {path: file for path, file in newest if file.due_time >= oldest}
-    return {name: files for name, files in by_name.items() if files}
+    return dict([(name, files) for name, files in by_name.items() if files][-MAX_DATED_FILES:])
 
 
 def _next_write(
-    earlier: Write | None, steps: Sequence[DatasetAccess], run: JobRun, recorded: RecordedRun
+    earlier: Write | None,
+    steps: Sequence[DatasetAccess],
+    run: JobRun,
+    recorded: RecordedRun,
+    *,
+    is_repeat: bool,
 ) -> Write:
     access = reduce(DatasetAccess.followed_by, steps)
     changed = access.time if access.is_changed else 0.0
@@ -167,15 +219,19 @@ def _next_write(
             day = max(day, before)._replace(changed=max(changed, before.changed))
         days = dict(sorted((days | {run.due_time[:10]: day}).items())[-MAX_DAYS:])
     access = replace(access, time=steps[-1].time)
-    write = Write(access=access, run=run.id, changed=changed, changed_by=run.id, days=days)
+    doubled = dict(earlier.doubled) if earlier and access.mode != "replace" else {}
+    if is_repeat and changed and access.mode == "append":
+        doubled = dict([*doubled.items(), (run.due_time, changed)][-MAX_DAYS:])
+    write = Write(
+        access=access, run=run.id, changed=changed, changed_by=run.id, days=days, doubled=doubled
+    )
     if earlier is None:
         return write
     # runs that overlap may end in another order than they wrote
     latest = max(write, earlier, key=lambda each: each.access.time)
     change = max(write, earlier, key=lambda each: each.changed)
-    return latest.model_copy(
-        update={"changed": change.changed, "changed_by": change.changed_by, "days": days}
-    )
+    update = {"changed": change.changed, "changed_by": change.changed_by}
+    return latest.model_copy(update={**update, "days": days, "doubled": doubled})
 
 
 def with_moved_paths(body: str, old: str, new: str) -> str:

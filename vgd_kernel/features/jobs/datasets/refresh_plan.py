@@ -1,4 +1,4 @@
-"""Plans which jobs run, in which order and for which due time, to update stale datasets. No I/O.
+"""Plans which jobs run, in which order and for which due times, to update stale datasets. No I/O.
 
 A refresh of all datasets also runs the jobs that follow its jobs or compute from their results. A
 refresh of some runs only what they need. Its runs trigger no followers, so the plan is complete.
@@ -7,12 +7,13 @@ refresh of some runs only what they need. Its runs trigger no followers, so the 
 from collections.abc import Collection, Mapping
 from datetime import date, datetime
 from pathlib import Path
-from typing import Literal
+from typing import Any, Literal
 
 from pydantic import BaseModel, Field
 
 from vgd_kernel.features.jobs.datasets.graphs import components, reachable
-from vgd_kernel.features.jobs.datasets.staleness import UNCERTAIN, Reason, Staleness
+from vgd_kernel.features.jobs.datasets.records import Day, JobDatasets
+from vgd_kernel.features.jobs.datasets.staleness import UNCERTAIN, Reason, Staleness, due_on
 from vgd_kernel.features.jobs.datasets.views import View
 from vgd_kernel.features.jobs.following import RunDays, counting_zone, day_of, follows_failures
 from vgd_kernel.features.jobs.model import FileTrigger, Job, JobsTrigger, parents_of
@@ -23,7 +24,8 @@ class Step(BaseModel):
     """One run of a refresh; ``openapi.yaml`` describes the fields.
 
     Attributes:
-        repeats: The ID of the stale run, whose parameters it uses.
+        repeats: The ID of the stale run, whose supplied parameters it uses.
+        doubles: The datasets to which a successful run for its due time has appended.
     """
 
     job: str
@@ -33,7 +35,9 @@ class Step(BaseModel):
     datasets: list[str]
     after: list[str]
     effects: list[str]
+    parameters: dict[str, Any] = Field(default_factory=dict)
     repeats: str = ""
+    doubles: list[str] = Field(default_factory=list)
     run: str = ""
     state: Literal["planned", "running", "succeeded", "failed", "cancelled", "skipped"] = "planned"
     error: str = ""
@@ -49,7 +53,9 @@ class Refresh(BaseModel):
     left_out: list[dict[str, str]] = Field(default_factory=list)
 
     def describe(self) -> dict[str, object]:
-        return self.model_dump(exclude={"cause": True, "steps": {"__all__": {"repeats"}}})
+        return self.model_dump(
+            exclude={"cause": True, "steps": {"__all__": {"repeats", "doubles"}}}
+        )
 
 
 def plan_refresh(view: View, days: RunDays, names: Collection[str] = ()) -> Refresh:
@@ -67,7 +73,7 @@ def plan_refresh(view: View, days: RunDays, names: Collection[str] = ()) -> Refr
     ]
     needed = reachable(causes, lambda job: upstream[job] & affected) if names else affected
     needed |= _refilling_jobs(states, needed)
-    steps: dict[str, Step] = {}
+    steps: dict[str, list[Step]] = {}
     left_out: dict[str, str] = {}
     for job in order:
         after = [each for each in steps if each in upstream[job]]
@@ -78,10 +84,11 @@ def plan_refresh(view: View, days: RunDays, names: Collection[str] = ()) -> Refr
         elif obstacle := _obstacle(view, job, steps, waits_for, has_cause=job in causes):
             left_out[job] = obstacle
         elif job in causes or after:
-            steps[job] = _step(view, job, causes.get(job, {}), [steps[each] for each in after])
-            steps[job].effects += _waits(days, jobs[job].job, steps)
+            before = [step for each in after for step in steps[each]]
+            effects = _effects(view, job) + _waits(days, jobs[job].job, before)
+            steps[job] = _steps(view, job, causes.get(job, {}), before, effects)
     rows = [{"job": id, "name": jobs[id].job.name, "reason": why} for id, why in left_out.items()]
-    return Refresh(steps=list(steps.values()), left_out=rows)
+    return Refresh(steps=[step for each in steps.values() for step in each], left_out=rows)
 
 
 def _causes(states: Staleness, names: Collection[str]) -> dict[str, dict[str, list[Reason]]]:
@@ -133,7 +140,7 @@ def _refilling_jobs(states: Staleness, jobs: Collection[str]) -> set[str]:
 
 
 def _obstacle(
-    view: View, id: str, steps: Mapping[str, Step], waits_for: list[str], *, has_cause: bool
+    view: View, id: str, steps: Collection[str], waits_for: list[str], *, has_cause: bool
 ) -> str:
     """Return why a job is left out; empty if it can run."""
     jobs, records = view.states.jobs, view.states.lineage.records
@@ -157,35 +164,78 @@ def _obstacle(
     return ""
 
 
-def _step(view: View, id: str, causes: Mapping[str, list[Reason]], after: list[Step]) -> Step:
-    status, record = view.states.jobs[id], view.states.lineage.records.get(id)
+def _steps(
+    view: View, id: str, causes: Mapping[str, list[Reason]], after: list[Step], effects: list[str]
+) -> list[Step]:
+    """Return the runs of a job, oldest first: one for each stale day, or else only one."""
+    status, record = view.states.jobs[id], view.states.lineage.records.get(id) or JobDatasets()
     reasons = [reason for each in causes.values() for reason in each]
-    # a failed or missed run comes first, then the oldest outdated day, then the newest stale run
+    # a failed or missed run comes first, then the newest stale run
     own = next((r for kind in ("failed", "overdue") for r in reasons if r.kind == kind), None)
-    own = own or min((r for r in reasons if r.kind == "due_time"), key=_due_s, default=None)
-    reason = own or max(reasons, key=_due_s, default=None)
-    last = status.last_end
-    due_time = reason.due_time if reason else last.due_time if last else ""
+    main = own or max(reasons, key=_due_s, default=None)
+    due_times = _stale_days(view, id, reasons, after)
+    if not due_times:
+        due_time = main.due_time if main else status.last_end.due_time if status.last_end else ""
+        # the trigger would have run it for its parent's time
+        parents = [each.due_time for each in after if each.job in parents_of(status.job.trigger)]
+        due_times = {max([due_time, *parents], key=_seconds): main}
+    for name, each in causes.items():  # a job may write a file for each day
+        if (write := record.writes.get(name)) and write.days and write.access.mode == "replace":
+            for reason in each if write.run not in record.recent else ():
+                due_times.setdefault(reason.due_time, reason)
 
-    writes = record.writes.values() if record else ()
-    days = {d: day for w in writes if w.access.mode != "replace" for d, day in w.days.items()}
-    parents = [each.due_time for each in after if each.job in parents_of(status.job.trigger)]
-    if parents:  # the trigger would have run it for its parent's time
-        due_time = max(parents if days else [*parents, due_time], key=_seconds)
-    elif not own:
-        dates = [each.due_time[:10] for each in after]  # it fills the day that its input does
-        due_time = next((days[date].due_time for date in dates if date in days), due_time)
-    names = ", ".join(each.name for each in after)
-    return Step(
-        job=id,
-        name=status.job.name,
-        due_time=due_time,
-        reason=view.text(reason) if reason else f"It runs after {names}.",
-        datasets=[view.labels[name] for name in causes],
-        after=[each.job for each in after],
-        effects=_effects(view, id),
-        repeats=reason.run if reason else "",
-    )
+    names = list(dict.fromkeys(each.name for each in after))
+    appended = [
+        (name, record.runs[write.run])
+        for name, write in record.writes.items()
+        if write.access.mode == "append" and not status.has_watermark
+    ]
+    return [
+        Step(
+            job=id,
+            name=status.job.name,
+            due_time=due,
+            reason=view.text(reason) if reason else f"It runs after {', '.join(names)}.",
+            datasets=[view.labels[name] for name in causes],
+            after=list(dict.fromkeys(each.job for each in after)),
+            effects=effects,
+            repeats=reason.run if reason else "",
+            doubles=[n for n, run in appended if (run.state, run.due_time) == ("succeeded", due)],
+        )
+        for due in sorted(due_times, key=_seconds)
+        for reason in [due_times[due] or main]
+    ]
+
+
+def _stale_days(
+    view: View, id: str, reasons: list[Reason], after: list[Step]
+) -> dict[str, Reason | None]:
+    """Return the due times for which a job must run if it adds its rows day by day."""
+    status, records = view.states.jobs[id], view.states.lineage.records
+
+    def days_of(job: str) -> dict[str, Day]:
+        writes = records[job].writes.values() if job in records else ()
+        return {d: day for w in writes if w.access.mode != "replace" for d, day in w.days.items()}
+
+    days = days_of(id)
+    if status.has_watermark or not (days or status.failed_days or status.earlier_paths):
+        return {}
+    due_times: dict[str, Reason | None] = {}
+    for reason in reasons:
+        is_own_file = reason.kind == "changed" and not reason.by
+        if reason.kind in ("failed", "overdue", "due_time") or is_own_file:
+            due_times.setdefault(reason.due_time, reason)
+    for step in sorted(after, key=lambda each: -_seconds(each.due_time)):
+        day = step.due_time[:10]  # it fills the days that its inputs do
+        if any(due_time[:10] == day for due_time in due_times):
+            continue
+        if step.job in parents_of(status.job.trigger):
+            due_times[step.due_time] = None
+        elif day in days:
+            due_times[days[day].due_time] = None
+        elif day and day < max(days, default="") and days_of(step.job):
+            due_times |= dict.fromkeys(due_on(status.job, day))
+    return due_times
 
 
 def _effects(view: View, id: str) -> list[str]:
@@ -201,12 +251,12 @@ def _effects(view: View, id: str) -> list[str]:
     return list(dict.fromkeys(effects))
 
 
-def _waits(days: RunDays, job: Job, steps: Mapping[str, Step]) -> list[str]:
+def _waits(days: RunDays, job: Job, steps: list[Step]) -> list[str]:
     """Return the parents that a job's trigger would still wait for after the steps before it."""
     if not isinstance(job.trigger, JobsTrigger):
         return []
     zone = counting_zone(job)
-    parents = (steps[id] for id in parents_of(job.trigger) if id in steps)
+    parents = (step for step in steps if step.job in parents_of(job.trigger))  # the newest last
     # a step without a due time runs for the present
     planned = {
         step.job: day_of(_seconds(step.due_time), zone) if step.due_time else date.max

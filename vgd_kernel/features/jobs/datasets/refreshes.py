@@ -71,7 +71,12 @@ class Refreshes:
         view = await asyncio.to_thread(self._catalog.view)
         days = await asyncio.to_thread(RunDays.of, self._store)
         full_names = [view.find(name) for name in names]
-        return await asyncio.to_thread(plan_refresh, view, days, full_names)
+        refresh = await asyncio.to_thread(plan_refresh, view, days, full_names)
+        for step in refresh.steps:
+            step.parameters, _ = await asyncio.to_thread(
+                self._parameters, step, view.states.jobs[step.job].job
+            )
+        return refresh
 
     async def start(
         self, names: Collection[str] = (), *, confirm: Collection[str] = (), cause: str = "refresh"
@@ -109,9 +114,9 @@ class Refreshes:
         return refresh
 
     async def _run(self, refresh: Refresh) -> None:
-        steps = {step.job: step for step in refresh.steps}
         for step in refresh.steps:
-            blockers = [steps[job].name for job in step.after if steps[job].state != "succeeded"]
+            before = (each for each in refresh.steps if each.job in step.after)
+            blockers = [each.name for each in before if each.state != "succeeded"]
             if step.state == "planned" and blockers:
                 step.state, step.error = "skipped", f"Job {blockers[0]} did not succeed."
             if step.state == "planned":
@@ -132,23 +137,36 @@ class Refreshes:
         if await self._execution.write(partial(self._table.save, refresh, run)):
             self._execution.add(row.job, [run])
 
+    def _parameters(self, step: Step, job: Job) -> tuple[dict[str, Any], list[str]]:
+        """Return a step's parameters, and the names of those that are not its job's.
+
+        These were supplied to the stale run, as long as that is stored.
+        """
+        stale = self._store[RunTable].get(step.repeats)
+        supplied = {}
+        if stale is not None:
+            supplied = {k: v for k, v in stale.parameters.items() if k in stale.supplied}
+            if stale.due_time != step.due_time:
+                supplied.pop(stale.due_parameter, None)
+        is_follower = isinstance(job.trigger, JobTrigger | JobsTrigger)
+        if is_follower and set(step.after) & set(parents_of(job.trigger)):
+            supplied.pop(getattr(job.trigger, "parameter", ""), None)  # it gets the new results
+        return job.parameters | supplied, list(supplied)
+
     def _new_run(self, refresh: Refresh, step: Step, job: Job) -> JobRun:
-        """Return a step's run. It has the stale run's parameters, as long as that is stored."""
         runs = self._store[RunTable]
-        stale = runs.get(step.repeats)
-        earlier = stale or runs.last_end(job.id)
-        parameters = {**job.parameters, **(stale.parameters if stale else {})}
-        due_parameter = earlier.due_parameter if earlier else ""
-        if not (stale and stale.due_time == step.due_time) and due_parameter not in job.parameters:
-            parameters.pop(due_parameter, None)
-        if isinstance(job.trigger, JobTrigger | JobsTrigger) and job.trigger.parameter:
-            name = job.trigger.parameter
-            if name not in parameters or set(step.after) & set(parents_of(job.trigger)):
-                parameters[name] = self._results_of_parents(job)
+        earlier = (runs.get(step.repeats), runs.last_end(job.id))
+        due_parameter = next((x.due_parameter for x in earlier if x and x.due_parameter), "")
+        step.parameters, supplied = self._parameters(step, job)
+        parameters = dict(step.parameters)
+        name = job.trigger.parameter if isinstance(job.trigger, JobTrigger | JobsTrigger) else ""
+        if name and name not in supplied:
+            parameters[name] = self._results_of_parents(job)
+            supplied.append(name)
         return JobRun(
             id=secrets.token_hex(8), job=job.id, scheduled=self._clock(), cause=refresh.cause,
             refresh=refresh.id, due_time=step.due_time, due_parameter=due_parameter,
-            parameters=parameters,
+            parameters=parameters, supplied=tuple(supplied), appended_before=tuple(step.doubles),
         )  # fmt: skip
 
     def _results_of_parents(self, job: Job) -> dict[str, Any]:

@@ -3,44 +3,66 @@
 A dataset is stale if
 
 - an input was changed after the run that wrote it had read that input,
-- an input is stale, or
-- its job's last run failed, or its job is overdue.
+- an input is stale,
+- its job's steps or parameters have changed since,
+- its job's last run failed, or its job is overdue, or
+- a job that its job follows has failed since.
 
 An append or upsert of no rows changes nothing, and a run's own writes do not outdate it. If a job
 fills a dataset day by day, the first rule holds for each due date, so that tonight's run does not
-hide last week's correction. Nor does it hide a day whose run failed, or whose file has changed on
-disk. A local file that was deleted is stale too.
+hide last week's correction. Nor does it hide a day that failed or was canceled, or whose file has
+changed on disk. A local file that was deleted is stale too.
 
 Among datasets that feed each other, the latest change always outdates one of them. That does not
 travel around the cycle, though a cause from outside reaches all of its members once.
 
 A dataset is unknown if it is not stale, and its run's datasets are not fully known, that run has
-not ended, or an input is unknown.
+not ended, its rows may be doubled, or an input is unknown.
 """
 
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
+from pathlib import PurePath
 from typing import Literal, Protocol
 
-from vgd_kernel.features.jobs.datasets.graphs import components
+from vgd_kernel.features.jobs.datasets.graphs import components, reachable
 from vgd_kernel.features.jobs.datasets.lineage import Lineage, Writer
-from vgd_kernel.features.jobs.datasets.records import GONE, MAX_DAYS, DatedFile, Day
+from vgd_kernel.features.jobs.datasets.records import (
+    GONE,
+    MAX_DAYS,
+    DatedFile,
+    Day,
+    RecordedRun,
+    parameters_digest,
+)
 from vgd_kernel.features.jobs.decisions import latest_due
-from vgd_kernel.features.jobs.model import ENDED, Job, JobRun, TimeTrigger, parents_of, utc_text
+from vgd_kernel.features.jobs.following import follows_failures
+from vgd_kernel.features.jobs.model import (
+    ENDED,
+    Job,
+    JobRun,
+    NoTrigger,
+    TimeTrigger,
+    parents_of,
+    utc_text,
+)
 from vgd_kernel.features.jobs.store.runs import RunTimes
 from vgd_kernel.features.jobs.timetable import CronError, due_between, due_text, next_due, read_time
 from vgd_kernel.toolkit.runtime.datasets import Dataset, DatasetAccess, FileStamp
+from vgd_kernel.toolkit.runtime.path_overlap import has_wildcards
+from vgd_kernel.toolkit.runtime.path_templates import DATE
 
 MIN_GRACE_S, MAX_GRACE_S = 60.0, 3600.0
 """A run may be late by its schedule's period, within these limits. An alert waits an hour too."""
 
 State = Literal["fresh", "stale", "unknown", "source"]
 Kind = Literal[
-    "failed", "overdue", "changed", "due_time", "missing", "stale_input", "unknown", "unknown_input"
-]
-UNCERTAIN = ("unknown", "unknown_input")
+    "failed", "overdue", "changed", "edited", "due_time", "missing", "stale_input",
+    "unknown", "doubled", "unknown_input",
+]  # fmt: skip
+UNCERTAIN = ("unknown", "doubled", "unknown_input")
 """The kinds of reasons that do not make a dataset stale."""
 
 
@@ -76,7 +98,9 @@ class JobStatus:
         missed: The latest due time that it is overdue for; empty if it is not overdue.
         is_busy: A run is queued or running.
         has_watermark: Each run continues where the last successful one has stopped.
-        failed_days: If it loads day by day, the failed runs that are the latest of their days.
+        failed_days: If it loads day by day, the days' latest runs that failed or were canceled.
+        earlier_paths: If it loads day by day, the paths that only its runs for earlier days read.
+        revision: That of its present steps.
     """
 
     job: Job
@@ -86,6 +110,8 @@ class JobStatus:
     is_busy: bool = False
     has_watermark: bool = False
     failed_days: Sequence[JobRun] = ()
+    earlier_paths: Sequence[str] = ()
+    revision: str = ""
 
 
 class Files(Protocol):
@@ -138,7 +164,8 @@ class Staleness:
         self.lineage = lineage
         self.jobs = jobs
         self._files = files
-        self._corrected: dict[tuple[str, str], dict[str, DatedFile]] = {}
+        self._corrected: dict[tuple[str, str], dict[str, str]] = {}
+        self._added: set[tuple[str, Reason]] = set()
         self.reasons: dict[str, list[Reason]] = {name: [] for name in lineage.datasets}
         self.inputs: dict[str, dict[str, list[Writer]]] = {name: {} for name in lineage.datasets}
         self._unknown_sql = [
@@ -163,7 +190,8 @@ class Staleness:
         return "fresh" if any(writer.job in self.jobs for writer in writers) else "source"
 
     def _add(self, name: str, reason: Reason) -> None:
-        if reason not in self.reasons[name]:
+        if (name, reason) not in self._added:
+            self._added.add((name, reason))
             self.reasons[name].append(reason)
 
     def _check(self, name: str) -> None:
@@ -176,6 +204,12 @@ class Staleness:
             is_current = any(each is writer for each in current)
             for reason in self._job_reasons(writer, current[0], is_current=is_current):
                 self._add(name, reason)
+        for writer in current:
+            doubled = [
+                due for due, time in writer.write.doubled.items() if time > _reset(current[0])
+            ]
+            if doubled:
+                self._add(name, _reason("doubled", _DOUBLED, writer, name, detail=_dates(doubled)))
         for writer in (each for each in current if each.job in self.jobs):
             for reason in self._write_reasons(name, writer):
                 self._add(name, reason)
@@ -185,18 +219,24 @@ class Staleness:
                 self.inputs[name].setdefault(source, []).append(writer)
                 for reason in self._input_reasons(writer, read, source):
                     self._add(name, reason)
+            for reason in self._parent_reasons(name, writer):
+                self._add(name, reason)
 
     def _job_reasons(self, writer: Writer, first: Writer, *, is_current: bool) -> Iterator[Reason]:
         if (status := self.jobs.get(writer.job)) is None:
             return
         end, replaced = status.last_end, first.write.access.time
         gaps = _gaps(status, writer, first) if is_current else []
-        if gaps:
-            text = "The last run of job {job} for {detail} failed."
-            dates = _dates([run.due_time for run in gaps])
-            # a day that fails again goes to the back, so that it does not block the others
-            due_time, run_id = gaps[0].due_time, gaps[0].id
-            yield Reason("failed", text, writer.job, detail=dates, due_time=due_time, run=run_id)
+        if (last := status.last_run) and last.state == "cancelled" and last not in gaps:
+            written = max(writer.run.due_time, end.due_time if end else "")
+            is_due = not isinstance(status.job.trigger, NoTrigger)
+            gaps += [last] if is_current and is_due and last.due_time[:10] > written[:10] else []
+        for state, outcome in (("failed", "failed"), ("cancelled", "was canceled")):
+            text = f"The last run of job {{job}} for {{detail}} {outcome}."
+            runs = [run for run in gaps if run.state == state]
+            dates = _dates([run.due_time for run in runs])
+            for run in runs:  # a refresh needs each day, and a view shows equal texts once
+                yield Reason("failed", text, writer.job, "", "", dates, run.due_time, run.id)
         # a failure no longer matters once another job has replaced the dataset
         if end and end.state == "failed" and (is_current or (end.finished or 0) > replaced):
             if end not in gaps:
@@ -215,9 +255,50 @@ class Staleness:
             yield _reason("unknown", "The run of job {job} that writes it has not ended.", writer)
         if run.unknown:
             yield _reason("unknown", _UNKNOWN, writer, detail=run.unknown)
+        if edit := self._edit(writer.job, run):
+            record = self.lineage.records[writer.job]
+            successes = (x for id in record.recent if (x := record.runs[id]).state == "succeeded")
+            if all(self._edit(writer.job, each) for each in successes):
+                text = "The {detail} of job {job} have changed since it wrote this."
+                yield _reason("edited", text, writer, detail=edit)
+            elif access.mode == "replace":  # another run may not write it either
+                text = "Job {job} has not written this since its {detail} were changed."
+                yield _reason("unknown", text, writer, detail=edit)
+        for path in self.jobs[writer.job].earlier_paths:
+            for due_time in (days := self._corrected_days(writer, path)):
+                text = "A file that job {job} read has changed on disk: {detail}."
+                detail = f"{PurePath(path).name}, for {_dates(days)}"
+                yield replace(_reason("due_time", text, writer, detail=detail), due_time=due_time)
         has_left_file = any(each.path == name and each.size != GONE for each in access.files)
         if has_left_file and not self._files.exists(name):
             yield _reason("missing", "The file that job {job} wrote was deleted or moved.", writer)
+
+    def _edit(self, job: str, run: RecordedRun) -> str:
+        """Return the part of a job that has changed since a run began, if any."""
+        status = self.jobs[job]
+        if run.revision != status.revision:
+            return run.revision and "steps"
+        digest = parameters_digest(status.job.parameters, run.supplied)
+        return "" if digest == run.parameters else "parameters"
+
+    def _parent_reasons(self, name: str, writer: Writer) -> Iterator[Reason]:
+        """Yield the failures of the jobs before a job, unless their datasets pass them on."""
+        writers = self.lineage.writers
+        known = {each.job for source in self.inputs[name] for each in writers.get(source, ())}
+
+        def parents(id: str) -> set[str]:
+            job = self.jobs[id].job
+            ids = () if follows_failures(job) else parents_of(job.trigger)
+            return (self.jobs.keys() & ids) - known
+
+        for id in sorted(reachable(parents(writer.job), parents)):
+            end = self.jobs[id].last_end
+            if end and end.state == "failed" and (end.finished or 0) > writer.write.access.time:
+                # a refresh runs both jobs, and a view shows equal texts once
+                text = "Job {job} has failed since job {by}, which follows it, wrote this."
+                yield Reason("failed", text, id, "", writer.job, "", end.due_time, end.id)
+                text = "Job {by} has failed since job {job}, which follows it, wrote this."
+                yield _reason("stale_input", text, writer, by=id)
 
     def _input_reasons(self, writer: Writer, read: DatasetAccess, source: str) -> Iterator[Reason]:
         others = self.lineage.writers.get(source, [])
@@ -235,15 +316,16 @@ class Staleness:
         elif source == str(read.dataset) and self._has_changed_on_disk(writer, read):
             text = "{input} has changed on disk since job {job} read it."
             yield _reason("changed", text, writer, source)
-        if source == str(read.dataset) and (days := self._corrected_days(writer, source)):
+        is_dated = source == str(read.dataset) and DATE.search(source)
+        if is_dated and (days := self._corrected_days(writer, source)):
             text = "{input} has changed on disk for {detail} since job {job} read it."
-            run = writer.write.run
-            yield Reason("due_time", text, writer.job, source, "", _dates(days), days[0], run)
+            reason = _reason("due_time", text, writer, source, detail=_dates(days))
+            yield from (replace(reason, due_time=due_time) for due_time in days)
         for other in others:
             if other.job != writer.job and (days := self._outdated_days(writer, other)):
                 text = "Job {job} has not run for {detail} since job {by} wrote {input} for then."
-                dates, run = _dates(days), writer.write.run
-                yield Reason("due_time", text, writer.job, source, other.job, dates, days[0], run)
+                reason = _reason("due_time", text, writer, source, other.job, _dates(days))
+                yield from (replace(reason, due_time=due_time) for due_time in days)
         if not others:  # SQL that was not understood may be what fills this table
             for job, statement in self._unknown_sql:
                 is_later = job != writer.job and statement.time > read.time
@@ -276,11 +358,31 @@ class Staleness:
         key = writer.job, source
         if key not in self._corrected:
             files = self.lineage.records[writer.job].dated_files.get(source, {})
-            self._corrected[key] = dict(self._files.corrected(files))
+            due_times = {path: file.due_time for path, file in self._files.corrected(files)}
+            if has_wildcards(DATE.sub("", source)):
+                due_times |= self._late_files(writer, source, files)
+            self._corrected[key] = due_times
         # the files of the run that wrote last are checked like any other input
         latest = {stamp.path for read in writer.run.reads for stamp in read.files}
-        earlier = (file for path, file in self._corrected[key].items() if path not in latest)
-        return sorted({file.due_time for file in earlier})
+        return sorted({due for path, due in self._corrected[key].items() if path not in latest})
+
+    def _late_files(
+        self, writer: Writer, pattern: str, files: Mapping[str, DatedFile]
+    ) -> dict[str, str]:
+        """Return the files that have joined the pattern of an earlier day, with its due time."""
+        by_day = defaultdict(list)
+        for path, file in files.items():
+            by_day[file.due_time].append(FileStamp(path, file.size, file.mtime_ns))
+        by_day.pop(writer.run.due_time, None)
+        is_table = any(read.listing == "table" for read in writer.run.reads)
+        late = {}
+        for due_time, stamps in sorted(by_day.items()):
+            read = DatasetAccess(
+                Dataset("file", "file", pattern), "read", "", max(x.mtime_ns for x in stamps) / 1e9,
+                files=tuple(stamps), listing="table" if is_table else "glob",
+            )  # fmt: skip
+            late |= {x: due_time for x in self._files.added(read, due_time) if x not in files}
+        return late
 
     def _outdated_days(self, writer: Writer, upstream: Writer) -> list[str]:
         """Return the past due times for which an input was written after the job's run, if any."""
@@ -300,7 +402,7 @@ class Staleness:
                 if change.changed > day.read and change.due_time <= day.due_time:
                     due_times.append(day.due_time)
             elif oldest < date < newest and change.changed > first_read:
-                due_times += [change.due_time] if is_follower else _due_on(job, date)
+                due_times += [change.due_time] if is_follower else due_on(job, date)
         return due_times
 
     def _spread(
@@ -317,7 +419,10 @@ class Staleness:
         reached = [
             name
             for name in group
-            if any(counts(each) and each.input not in members for each in self.reasons[name])
+            if any(
+                counts(x) and (x.input == name or x.input not in members)
+                for x in self.reasons[name]
+            )
         ]
         for source in reached:  # it grows
             for name in outputs[source]:
@@ -338,6 +443,10 @@ class Staleness:
 
 
 _UNKNOWN = "The datasets of job {job} are not fully known ({detail})."
+_DOUBLED = (
+    "Job {job} may have added the rows for {detail} twice. Replace the dataset, or remove the "
+    'duplicates and then clear this mark, on the map or with: vgd data clear-doubled "{input}"'
+)
 
 
 def _reason(
@@ -353,16 +462,21 @@ def _dates(due_times: Sequence[str]) -> str:
     return ", ".join(dates[:3]) + (f" and {len(dates) - 3} more" if len(dates) > 3 else "")
 
 
+def _reset(first: Writer) -> float:
+    """Return when a dataset was last replaced, given the first of its current writers; else 0."""
+    return first.write.access.time if first.write.access.mode == "replace" else 0.0
+
+
 def _gaps(status: JobStatus, writer: Writer, first: Writer) -> list[JobRun]:
     """Return the failed runs whose days a dataset lacks; ``first`` may have replaced it since."""
     if writer.write.access.mode == "replace" or status.has_watermark:
         return []
-    replaced = first.write.access.time if first.write.access.mode == "replace" else 0.0
-    gaps = []
+    replaced, gaps = _reset(first), []
     for run in status.failed_days:
         # a backfill's failed run may be kept for longer than the run that made up for it
         day = writer.write.days.get(run.due_time[:10])
-        if (run.finished or 0) > max(replaced, day.read if day else 0.0):
+        is_untouched = day and run.state == "cancelled" and not run.folder
+        if not is_untouched and (run.finished or 0) > max(replaced, day.read if day else 0.0):
             gaps.append(run)
     return gaps
 
@@ -392,7 +506,7 @@ def _in_zone_of(other: Day, days: dict[str, Day]) -> dict[str, Day]:
     }
 
 
-def _due_on(job: Job, date: str) -> list[str]:
+def due_on(job: Job, date: str) -> list[str]:
     """Return the first due time of a job's schedule on a date, if it has one."""
     if not isinstance(job.trigger, TimeTrigger):
         return []

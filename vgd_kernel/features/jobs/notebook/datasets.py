@@ -50,6 +50,13 @@ class Datasets(list[dict[str, Any]]):
         """Return the map of the jobs and datasets, which a notebook displays as an image."""
         return MapPicture(draw_map(self.map))
 
+    def clear_doubled(self, name: str | Path) -> dict[str, Any]:
+        """Confirm that a dataset no longer has doubled rows, and return it. No data is changed.
+
+        The results that were computed from it become stale, so that a refresh rebuilds them.
+        """
+        return _ShownDataset(connect(space=self._space).clear_doubled(str(name)))
+
     def refresh_plan(self, *names: str | Path) -> RefreshPlan:
         """Return the jobs that would bring some stale datasets up to date; by default, all."""
         texts = [str(name) for name in names]
@@ -91,8 +98,8 @@ class _ShownDataset(dict[str, Any]):
 class RefreshPlan(dict[str, Any]):
     """The ``steps`` that bring stale datasets up to date, and the jobs that are ``left_out``.
 
-    Each step has a job's ``name``, its ``due_time``, the ``reason``, and its ``effects``, such as
-    ``appends to orders``. It is displayed as a table.
+    Each step has a job's ``name``, its ``due_time`` and ``parameters``, the ``reason``, and its
+    ``effects``, such as ``appends to orders``. It is displayed as a table.
     """
 
     def __init__(self, plan: Mapping[str, Any], names: Sequence[str], space: str = "") -> None:
@@ -103,7 +110,7 @@ class RefreshPlan(dict[str, Any]):
     def run(
         self, *, confirm: bool = False, wait: bool = True, timeout_s: Duration = 3600.0
     ) -> RefreshPlan:
-        """Run each job once, in order, and return the plan with the ``state`` of each step.
+        """Run the steps in order, and return the plan with the ``state`` of each step.
 
         The server plans again, so it skips what has become fresh meanwhile. A job that fails does
         not raise an error; the steps that depend on it are skipped, and ``state`` is ``failed``.

@@ -17,6 +17,12 @@ class RefreshBody(Body):
     confirm: list[str] = Field(default_factory=list)
 
 
+class ClearDoubledBody(Body):
+    """The dataset that the user has checked."""
+
+    name: str
+
+
 async def _view(handler: VGDHandler) -> View:
     """Return the datasets of the jobs in the query, which a hub's gateway sets for a guest."""
     only = handler.get_query_arguments("job") or None
@@ -39,6 +45,15 @@ class DatasetHandler(VGDHandler):
         """Return one dataset, with the jobs that write and read it."""
         view = await _view(self)
         self.answer(view.details(view.find(self.get_query_argument("name"))))
+
+
+class ClearDoubledHandler(VGDHandler):
+    @allowed("jobs:run")
+    async def post(self) -> None:
+        """Record that a dataset has no doubled rows, and return it."""
+        body, catalog = self.body(ClearDoubledBody), (await self.platform())[Schedule].datasets
+        name = await asyncio.to_thread(catalog.clear_doubled, body.name)
+        self.answer((await asyncio.to_thread(catalog.view)).details(name))
 
 
 class RefreshPlanHandler(VGDHandler):
@@ -71,6 +86,7 @@ class RefreshHandler(VGDHandler):
 ROUTES = [
     ("/datasets", MapHandler),
     ("/datasets/lookup", DatasetHandler),
+    ("/datasets/clear-doubled", ClearDoubledHandler),
     ("/datasets/refresh-plan", RefreshPlanHandler),
     ("/datasets/refreshes", RefreshesHandler),
     ("/datasets/refreshes/{refresh}", RefreshHandler),

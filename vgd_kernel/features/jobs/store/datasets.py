@@ -8,8 +8,10 @@ from pathlib import Path
 from vgd_kernel.features.jobs.datasets.local_files import with_gone_files
 from vgd_kernel.features.jobs.datasets.records import JobDatasets, with_moved_paths, with_run
 from vgd_kernel.features.jobs.model import JobRun
+from vgd_kernel.features.jobs.running.folder import APPENDS
 from vgd_kernel.services.moves import Move
 from vgd_kernel.system.sqlite import Database
+from vgd_kernel.toolkit.runtime.append_log import run_appends
 from vgd_kernel.toolkit.runtime.datasets import DATASETS, DatasetAccess, read_accesses
 
 
@@ -20,12 +22,20 @@ class RunDatasets:
     run: JobRun
     root: Path
     accesses: Sequence[DatasetAccess]
+    doubled: Collection[str] = ()
 
     @classmethod
     def read(cls, root: Path, run: JobRun) -> RunDatasets:
-        """Read the file in a run's folder. Blocks."""
+        """Read the files in a run's folder. Blocks."""
         accesses = read_accesses(root / run.folder / DATASETS) if run.folder else []
-        return cls(run, root, [with_gone_files(each) for each in accesses])
+        doubled = []
+        for append in run_appends(root / run.folder / APPENDS) if accesses else ():
+            names = [
+                str(x.dataset) for x in accesses if (x.step, x.mode) == (append.step, "append")
+            ]
+            if append.is_doubled:  # a notebook is one step with several targets
+                doubled += [name for name in names if name.endswith(f"/{append.target}")] or names
+        return cls(run, root, [with_gone_files(each) for each in accesses], doubled)
 
 
 def record_datasets(connection: sqlite3.Connection, datasets: RunDatasets) -> None:
@@ -38,7 +48,7 @@ def record_datasets(connection: sqlite3.Connection, datasets: RunDatasets) -> No
     ).fetchone()
     if row is None or not run.folder or not (row[1] or datasets.accesses):
         return
-    record = with_run(_parsed(row[1] or "{}", root), run, datasets.accesses)
+    record = with_run(_parsed(row[1] or "{}", root), run, datasets.accesses, datasets.doubled)
     body = record.model_copy(update={"name": row[0], "root": root.as_posix()}).model_dump_json()
     connection.execute("INSERT OR REPLACE INTO job_datasets VALUES (?, ?)", (run.job, body))
 
@@ -72,6 +82,18 @@ class DatasetTable:
             connection.execute(
                 "DELETE FROM job_refresh WHERE NOT EXISTS (SELECT 1 FROM scheduled_job)"
             )
+
+    def clear_doubled(self, name: str, root: Path, now: float) -> None:
+        """Record that a dataset has no doubled rows."""
+        with self._database.transaction() as connection:
+            for job, body in connection.execute("SELECT job, body FROM job_datasets").fetchall():
+                record = _parsed(body, root)
+                if (write := record.writes.get(name)) and write.doubled:
+                    writes = record.writes | {name: write.cleared(now)}
+                    cleared = record.model_copy(update={"writes": writes}).model_dump_json()
+                    connection.execute(
+                        "UPDATE job_datasets SET body = ? WHERE job = ?", (cleared, job)
+                    )
 
     def follow_move(self, jobs: Collection[str], move: Move, root: Path) -> None:
         """Rename the datasets in a folder for the jobs that have moved with it."""

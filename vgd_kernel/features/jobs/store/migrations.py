@@ -79,4 +79,24 @@ def _mask_files(
         write_atomic(root / run["output"], json.dumps(copy, indent=1).encode())
 
 
-MIGRATIONS = (_move_secrets,)
+def _add_revisions(data: StoredData) -> None:
+    """Say which parameters each run was given, and that the steps behind a result are not known."""
+    database = data.store.database
+    rows = database.read(
+        "SELECT j.body, r.body FROM scheduled_run r JOIN scheduled_job j ON j.id = r.job"
+    )
+    for job, run in ((json.loads(job), json.loads(run)) for job, run in rows):
+        usual, own = job.get("parameters", {}), run.get("parameters", {})
+        differing = (name for name in own if name not in usual or own[name] != usual[name])
+        if supplied := [name for name in differing if name != run.get("due_parameter")]:
+            _save(data, "scheduled_run", {"supplied": supplied} | run)
+    for id, body in database.read("SELECT job, body FROM job_datasets"):
+        record = json.loads(body)
+        for run in (each for each in record["runs"].values() if "revision" not in each):
+            run["unknown"] = run["unknown"] or "its run is older than the record of its steps"
+        with database.transaction() as connection:
+            update = "UPDATE job_datasets SET body = ? WHERE job = ?"
+            connection.execute(update, (json.dumps(record, ensure_ascii=False), id))
+
+
+MIGRATIONS = (_move_secrets, _add_revisions)

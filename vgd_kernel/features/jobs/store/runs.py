@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from itertools import takewhile
 from typing import NamedTuple
 
-from vgd_kernel.features.jobs.model import Job, JobRun, Keep, Notice
+from vgd_kernel.features.jobs.model import ALREADY_APPENDED, Job, JobRun, Keep, Notice
 from vgd_kernel.features.jobs.store.datasets import RunDatasets, record_datasets
 from vgd_kernel.features.jobs.store.days import DayUpdate, record_day
 from vgd_kernel.features.jobs.store.watermarks import advance_watermarks
@@ -16,6 +16,8 @@ from vgd_kernel.toolkit.runtime.watermarks import RunWatermarks
 DAY_S = 86400.0
 
 _BACKFILL = "ifnull(json_extract(body, '$.backfill'), '')"
+
+_IS_NO_REPEAT = f"ifnull(json_extract(body, '$.error_type'), '') != '{ALREADY_APPENDED}'"
 
 _EXPIRED = f"""
     WITH run AS MATERIALIZED (
@@ -173,23 +175,31 @@ class RunTable:
         runs = self._read("WHERE job = ? ORDER BY scheduled DESC, rowid DESC LIMIT 1", job)
         return runs[0] if runs else None
 
-    def last_end(self, job: str) -> JobRun | None:
-        """Return the newest run of a job that succeeded or failed, None when none has."""
+    def last_end(self, job: str, *, with_repeats: bool = True) -> JobRun | None:
+        """Return the newest run of a job that succeeded or failed, None when none has.
+
+        ``with_repeats`` includes those that were refused because their day is loaded.
+        """
         runs = self._read(
             "WHERE job = ? AND state IN ('succeeded', 'failed') "
+            f"{'' if with_repeats else f'AND {_IS_NO_REPEAT}'} "
             "ORDER BY scheduled DESC, rowid DESC LIMIT 1",
             job,
         )
         return runs[0] if runs else None
 
     def failed_days(self, job: str) -> list[JobRun]:
-        """Return each due date's newest run that ended, if it failed, in the order of requests."""
+        """Return each due date's newest run that ended, if it failed or was canceled.
+
+        A run that was canceled before it began counts only if its date has no other.
+        """
         return self._read(
-            "WHERE job = ?1 AND state = 'failed' AND rowid IN (SELECT first_value(rowid) OVER ("
+            "WHERE job = ?1 AND state != 'succeeded' AND rowid IN (SELECT first_value(rowid) OVER ("  # noqa: S608 - constant texts
             "PARTITION BY substr(json_extract(body, '$.due_time'), 1, 10) "
-            "ORDER BY scheduled DESC, rowid DESC) FROM scheduled_run WHERE job = ?1 "
-            "AND state IN ('succeeded', 'failed') AND json_extract(body, '$.due_time') != '') "
-            "ORDER BY scheduled, rowid",
+            "ORDER BY state = 'cancelled' AND json_extract(body, '$.folder') = '', "
+            "scheduled DESC, rowid DESC) FROM scheduled_run WHERE job = ?1 "
+            f"AND state IN ('succeeded', 'failed', 'cancelled') AND {_IS_NO_REPEAT} "
+            "AND json_extract(body, '$.due_time') != '') ORDER BY scheduled, rowid",
             job,
         )
 

@@ -68,6 +68,7 @@ const step = (name: string, effects: string[]): Rest.Refresh['steps'][number] =>
   datasets: [],
   after: [],
   effects,
+  parameters: { source: 'in/payments.csv' },
   run: '',
   state: 'planned',
   error: ''
@@ -188,6 +189,7 @@ describe('the map of jobs', () => {
     await show();
     await press('map-refresh');
     expect(textOf('refresh-step-mail')).toContain('although it sends to email');
+    expect(textOf('refresh-step-mart')).toContain('source = "in/payments.csv"');
     expect(textOf('refresh-left-out')).toContain('It is paused.');
     await press('refresh-start');
     expect(posts()).toEqual([]);
@@ -208,6 +210,15 @@ describe('the map of jobs', () => {
     await press('refresh-start');
     expect(posts()).toEqual([{ names: ['/data/revenue'], confirm: [] }]);
     expect(textOf('change-refused')).toContain('Another refresh');
+  });
+
+  it('clears the mark of a doubled dataset', async () => {
+    const reasons = [{ ...REASON, kind: 'doubled' } as const];
+    answers['GET datasets'] = { ...MAP, datasets: [dataset('log', { state: 'unknown', reasons })] };
+    await show();
+    await press('map-dataset-log');
+    await press('dataset-clear-doubled');
+    expect(posts()).toEqual([{ name: '/data/log' }]);
   });
 
   it('offers no refresh to a user who may not run jobs', async () => {

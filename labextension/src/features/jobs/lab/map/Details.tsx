@@ -4,6 +4,8 @@ import { useState, type JSX } from 'react';
 import { Icon } from '../../../../canvas/icons.js';
 import type * as Rest from '../../../../generated/rest.js';
 import { Facts } from '../../../../lab/sidebar/Facts.js';
+import { RequestError } from '../../../../lab/sidebar/RequestError.js';
+import { reasonOf } from '../../../../model/reason.js';
 import { dayText } from '../../../../model/time.js';
 import type { Job } from '../../model/jobs.js';
 import { datasetId, jobId, stateOf, summaryOf, type Graph, type Item } from '../../model/map.js';
@@ -62,6 +64,9 @@ export function DatasetDetails(
           </button>
         </div>
       ) : null}
+      {mayRun && reasons.some(({ kind }) => kind === 'doubled') ? (
+        <ClearButton key={name} name={name} />
+      ) : null}
       {write ? <Facts facts={factsOf(write)} /> : null}
       {writer && 'job' in writer ? (
         <>
@@ -72,6 +77,33 @@ export function DatasetDetails(
       <ItemLinks title="Consists of" items={itemsOf(graph, parts.map(datasetId))} choose={choose} />
       <ItemLinks title="Written by" items={itemsOf(graph, writers.map(jobId))} choose={choose} />
       <ItemLinks title="Read by" items={itemsOf(graph, readers.map(jobId))} choose={choose} />
+    </>
+  );
+}
+
+function ClearButton({ name }: { readonly name: string }): JSX.Element {
+  const store = useJobsStore();
+  const [refused, setRefused] = useState('');
+  const clear = async (): Promise<void> => {
+    try {
+      await store.change('POST', ['datasets', 'clear-doubled'], { name });
+    } catch (error) {
+      setRefused(reasonOf(error));
+    }
+  };
+  return (
+    <>
+      <div className="vgd-side-actions">
+        <button
+          type="button"
+          title="Confirm that it has no doubled rows. No data is changed."
+          data-testid="dataset-clear-doubled"
+          onClick={() => void clear()}
+        >
+          Clear the mark
+        </button>
+      </div>
+      <RequestError refused={refused} />
     </>
   );
 }

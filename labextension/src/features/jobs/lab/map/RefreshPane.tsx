@@ -65,15 +65,13 @@ export function RefreshPane(props: {
       <div className="vgd-jobmap-heading">
         <h3 aria-live="polite">{TITLES[state]}</h3>
         {state === 'planned' ? (
-          <p>
-            {steps.length ? 'Each job runs once, in this order.' : 'No job can be run for this.'}
-          </p>
+          <p>{steps.length ? 'The jobs run in this order.' : 'No job can be run for this.'}</p>
         ) : null}
       </div>
       <ol className="vgd-jobmap-steps">
         {steps.map(step => (
           <StepRow
-            key={step.job}
+            key={`${step.job} ${step.due_time}`}
             step={step}
             isConfirmed={state === 'planned' ? confirmed.includes(step.job) : null}
             confirm={isOn => {
@@ -96,7 +94,7 @@ export function RefreshPane(props: {
             data-testid="refresh-start"
             onClick={() => void start()}
           >
-            Run {counted(steps.length, 'job')}
+            Run {counted(new Set(steps.map(({ job }) => job)).size, 'job')}
           </button>
         </div>
       ) : null}
@@ -117,6 +115,7 @@ function StepRow(props: {
 }): JSX.Element {
   const { step, isConfirmed, confirm } = props;
   const { name, due_time, reason, effects, state, error } = step;
+  const parameters = Object.entries(step.parameters).map(([k, v]) => `${k} = ${JSON.stringify(v)}`);
   const zone = zoneOf(useJobs().jobs.find(({ id }) => id === step.job)?.trigger);
   return (
     <li data-state={state} data-testid={`refresh-step-${name}`}>
@@ -126,6 +125,9 @@ function StepRow(props: {
         {isConfirmed === null ? ` · ${state}` : ''}
       </p>
       <p>{error || reason}</p>
+      {parameters.length > 0 ? (
+        <p data-testid="refresh-parameters">{parameters.join(', ')}</p>
+      ) : null}
       {effects.length > 0 && isConfirmed !== null ? (
         <label>
           <input
