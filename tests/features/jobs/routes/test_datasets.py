@@ -10,9 +10,11 @@ import pytest
 import vgd_kernel as vgd
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.jobs.running import Outcome
+from vgd_kernel.features.jobs.running.folder import APPENDS
 from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.client import Client
+from vgd_kernel.toolkit.runtime.append_log import AppendLog
 from vgd_kernel.toolkit.runtime.datasets import DATASETS, Dataset, DatasetAccess, append_accesses
 
 ACCESSES = {
@@ -25,12 +27,18 @@ ACCESSES = {
 def stale_mart(call, echo, monkeypatch):
     """Return a function that runs a load, a mart that appends, and the load again."""
 
+    appended = set()
+
     async def run(self, target, parameters, *, folder, **_):
         folder.mkdir(parents=True, exist_ok=True)
         for action, name, mode in ACCESSES[target.name.partition(".")[0]]:
             table = Dataset("table", "postgres://db:5432", f"shop.public.{name}")
             access = DatasetAccess(table, action, "sql", time.time(), rows=7, mode=mode)
             append_accesses(folder / DATASETS, [access])
+            if mode == "append":
+                log = AppendLog.of_job(folder / APPENDS, is_strict=False)
+                log.begin_append("sql", name, is_guarded=False, is_doubled=name in appended)
+                appended.add(name)
         return Outcome(None, {}, [])
 
     async def prepare():

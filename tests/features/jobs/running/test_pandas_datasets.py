@@ -120,7 +120,7 @@ def test_an_access_is_named_or_unknown(folders, code, expected):
 
     def has_changed():
         reads = [x for x in read_accesses(folder / "runs/datasets") if x.action == "read"]
-        return any(LocalFiles().changes(read, "") for read in reads)
+        return any(LocalFiles().changes(read) for read in reads)
 
     assert not has_changed()
     (folder / "in/b.csv").write_text("id\n2\n")

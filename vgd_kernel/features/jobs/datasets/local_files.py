@@ -36,7 +36,7 @@ class LocalFiles:
         times = stamp.mtime_ns, stamp.mtime_ns // SECOND_NS * SECOND_NS
         return current is not None and current.size == stamp.size and current.mtime_ns in times
 
-    def changes(self, read: DatasetAccess, due_time: str) -> dict[str, FileStamp | None]:
+    def changes(self, read: DatasetAccess, due_time: str = "") -> dict[str, FileStamp | None]:
         used = () if read.listing == "names" else read.files
         paths = [stamp.path for stamp in used if not self.has_version(stamp)]
         return {path: self._stamp(path) for path in (*paths, *self.added(read, due_time))}

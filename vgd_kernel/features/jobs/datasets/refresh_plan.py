@@ -25,7 +25,6 @@ class Step(BaseModel):
 
     Attributes:
         repeats: The ID of the stale run, whose supplied parameters it uses.
-        doubles: The datasets to which a successful run for its due time has appended.
     """
 
     job: str
@@ -37,7 +36,6 @@ class Step(BaseModel):
     effects: list[str]
     parameters: dict[str, Any] = Field(default_factory=dict)
     repeats: str = ""
-    doubles: list[str] = Field(default_factory=list)
     run: str = ""
     state: Literal["planned", "running", "succeeded", "failed", "cancelled", "skipped"] = "planned"
     error: str = ""
@@ -53,9 +51,7 @@ class Refresh(BaseModel):
     left_out: list[dict[str, str]] = Field(default_factory=list)
 
     def describe(self) -> dict[str, object]:
-        return self.model_dump(
-            exclude={"cause": True, "steps": {"__all__": {"repeats", "doubles"}}}
-        )
+        return self.model_dump(exclude={"cause": True, "steps": {"__all__": {"repeats"}}})
 
 
 def plan_refresh(view: View, days: RunDays, names: Collection[str] = ()) -> Refresh:
@@ -185,11 +181,6 @@ def _steps(
                 due_times.setdefault(reason.due_time, reason)
 
     names = list(dict.fromkeys(each.name for each in after))
-    appended = [
-        (name, record.runs[write.run])
-        for name, write in record.writes.items()
-        if write.access.mode == "append" and not status.has_watermark
-    ]
     return [
         Step(
             job=id,
@@ -200,7 +191,6 @@ def _steps(
             after=list(dict.fromkeys(each.job for each in after)),
             effects=effects,
             repeats=reason.run if reason else "",
-            doubles=[n for n, run in appended if (run.state, run.due_time) == ("succeeded", due)],
         )
         for due in sorted(due_times, key=_seconds)
         for reason in [due_times[due] or main]

@@ -166,7 +166,7 @@ class Refreshes:
         return JobRun(
             id=secrets.token_hex(8), job=job.id, scheduled=self._clock(), cause=refresh.cause,
             refresh=refresh.id, due_time=step.due_time, due_parameter=due_parameter,
-            parameters=parameters, supplied=tuple(supplied), appended_before=tuple(step.doubles),
+            parameters=parameters, supplied=tuple(supplied),
         )  # fmt: skip
 
     def _results_of_parents(self, job: Job) -> dict[str, Any]:

@@ -229,8 +229,9 @@ class Staleness:
         gaps = _gaps(status, writer, first) if is_current else []
         if (last := status.last_run) and last.state == "cancelled" and last not in gaps:
             written = max(writer.run.due_time, end.due_time if end else "")
-            is_due = not isinstance(status.job.trigger, NoTrigger)
-            gaps += [last] if is_current and is_due and last.due_time[:10] > written[:10] else []
+            is_new = (date := last.due_time[:10]) > written[:10] and date not in writer.write.days
+            if is_current and is_new and not isinstance(status.job.trigger, NoTrigger):
+                gaps.append(last)
         for state, outcome in (("failed", "failed"), ("cancelled", "was canceled")):
             text = f"The last run of job {{job}} for {{detail}} {outcome}."
             runs = [run for run in gaps if run.state == state]
