@@ -8,6 +8,7 @@ import vgd_kernel as vgd
 from vgd_kernel.features.jobs.datasets.revisions import revision_of
 from vgd_kernel.features.jobs.model import Job
 from vgd_kernel.features.jobs.running.folder import APPENDS
+from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.tables.formats.sources import local_files
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.toolkit.runtime.append_log import AppendLog
@@ -205,6 +206,24 @@ async def test_a_doubled_table_and_its_results_are_unknown(warehouse, remedy):
     assert warehouse.outdated() == {"mart": "changed"}, "it was computed from the doubled rows"
     await warehouse.go("load", "2025-12-31")
     assert warehouse.outdated() == {}
+
+
+@pytest.mark.parametrize(
+    ("trigger", "outdated"), [({"kind": "none"}, "doubled"), (DAILY, "failed")]
+)
+async def test_a_new_run_doubles_a_failed_one_s_rows_unless_it_has_its_own_day(
+    warehouse, trigger, outdated
+):
+    def load(work):
+        work.write("raw", "append")
+        if len(warehouse.ran) == 1:
+            raise TargetError("A later step failed.")
+
+    await warehouse.add("load", load, trigger=trigger)
+    await warehouse.go("load", FIRST)
+    await warehouse.go("load", SECOND)
+    kinds = [each["kind"] for each in warehouse.datasets()["raw"]["reasons"]]
+    assert kinds == [outdated]
 
 
 async def test_a_refresh_has_the_job_s_current_parameters_and_those_of_the_caller(warehouse):

@@ -10,7 +10,6 @@ from vgd_kernel.features.jobs.datasets.records import (
     adds_rows,
     dated_reads,
     earlier_paths,
-    with_run,
 )
 from vgd_kernel.features.jobs.datasets.revisions import revision_of
 from vgd_kernel.features.jobs.datasets.staleness import JobStatus, Staleness, missed_due_time
@@ -53,7 +52,7 @@ class Catalog:
             record = records.get(run.job) or JobDatasets()
             own = RunDatasets.read(self._root, run)
             if own.accesses and run.id not in record.runs:
-                records[run.job] = with_run(record, run, own.accesses, own.doubled)
+                records[run.job] = own.added_to(record)
 
         busy, last = {run.job for run in unfinished}, runs.last()
         successes, now = runs.newest_times("succeeded"), self._clock()

@@ -129,6 +129,8 @@ def with_run(
     run: JobRun,
     accesses: Sequence[DatasetAccess],
     doubled: Collection[str] = (),
+    *,
+    has_watermark: bool = False,
 ) -> JobDatasets:
     """Return a job's record with the accesses of a run, whether or not that has succeeded.
 
@@ -152,6 +154,12 @@ def with_run(
     writes = dict(record.writes)
     for name, steps in by_dataset.items():
         is_repeat = name in doubled or name in run.appended_before
+        if (last := writes.get(name)) and last.access.mode == "append" and last.access.is_changed:
+            # a new run starts where a failed one did, unless it has a day or an input of its own
+            before = record.runs[last.run]
+            is_same_input = has_watermark or not (last.days or run.supplied)
+            is_new = before.due_time != run.due_time
+            is_repeat |= before.state in ("failed", "cancelled") and is_new and is_same_input
         writes[name] = _next_write(writes.get(name), steps, run, recorded, is_repeat=is_repeat)
     newest = sorted(writes.items(), key=lambda item: item[1].access.time)
     writes = dict(newest[-MAX_WRITES - len(by_dataset) :])

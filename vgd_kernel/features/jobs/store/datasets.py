@@ -13,6 +13,7 @@ from vgd_kernel.services.moves import Move
 from vgd_kernel.system.sqlite import Database
 from vgd_kernel.toolkit.runtime.append_log import run_appends
 from vgd_kernel.toolkit.runtime.datasets import DATASETS, DatasetAccess, read_accesses
+from vgd_kernel.toolkit.runtime.watermarks import WATERMARKS, WatermarkLog
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,6 +24,7 @@ class RunDatasets:
     root: Path
     accesses: Sequence[DatasetAccess]
     doubled: Collection[str] = ()
+    has_watermark: bool = False
 
     @classmethod
     def read(cls, root: Path, run: JobRun) -> RunDatasets:
@@ -35,7 +37,14 @@ class RunDatasets:
             ]
             if append.is_doubled:  # a notebook is one step with several targets
                 doubled += [name for name in names if name.endswith(f"/{append.target}")] or names
-        return cls(run, root, [with_gone_files(each) for each in accesses], doubled)
+        log = WatermarkLog(root / run.folder / WATERMARKS)
+        has_watermark = bool(accesses and log.read().proposed)
+        return cls(run, root, [with_gone_files(each) for each in accesses], doubled, has_watermark)
+
+    def added_to(self, record: JobDatasets) -> JobDatasets:
+        return with_run(
+            record, self.run, self.accesses, self.doubled, has_watermark=self.has_watermark
+        )
 
 
 def record_datasets(connection: sqlite3.Connection, datasets: RunDatasets) -> None:
@@ -48,7 +57,7 @@ def record_datasets(connection: sqlite3.Connection, datasets: RunDatasets) -> No
     ).fetchone()
     if row is None or not run.folder or not (row[1] or datasets.accesses):
         return
-    record = with_run(_parsed(row[1] or "{}", root), run, datasets.accesses, datasets.doubled)
+    record = datasets.added_to(_parsed(row[1] or "{}", root))
     body = record.model_copy(update={"name": row[0], "root": root.as_posix()}).model_dump_json()
     connection.execute("INSERT OR REPLACE INTO job_datasets VALUES (?, ?)", (run.job, body))
 
