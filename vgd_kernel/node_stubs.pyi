@@ -988,7 +988,7 @@ class _SharedMethods:
     def select_columns(
         self, /, *columns: str | Column | Sequence[str],
         rename_all: str | Callable[[str], str] | Mapping[str, Any] | Sequence[Any] | None = None,
-        action: Literal["keep", "drop", "front"] = "keep",
+        action: Literal["keep", "drop", "front"] = "keep", optional: Sequence[str] | None = None,
         renames: str | Sequence[str | RenameRow] | Mapping[str, str] | None = None,
         description: str | None = None, disabled: bool | None = None,
         wait_for_inputs: bool | None = None, retries: int | None = None,

@@ -23,7 +23,7 @@ from vgd_kernel.notebook.ydoc import YFlow
 from vgd_kernel.notebook.ysync import read_entries, roots, write_entry
 from vgd_kernel.services.inspection.editor_requests import export_questions
 
-OLD = {"id": "top", "type": "add column", "mode": "expression", "expression": "replace(n, 0, 1)"}
+OLD = {"id": "top", "type": "add column", "mode": "expression", "expression": "date(at)"}
 CODE = {"id": "code", "type": "python", "code": "return msg", "wires": [[]]}
 
 
@@ -72,7 +72,7 @@ def test_a_migration_sees_the_flow_and_runs_once(later):
 
 def test_a_pasted_node_is_migrated():
     (entry,) = export_questions(installed())["editor.migrate"]([OLD])
-    assert (entry["expression"], entry["more"]) == ('replace(n, "0", "1")', [])
+    assert (entry["expression"], entry["more"]) == ("datetime(at)", [])
 
 
 def test_a_version_is_no_change():
@@ -123,7 +123,7 @@ def test_stored_canvas_edits_do_not_conflict_with_todays_code():
     entries = {entry["id"]: entry for entry in result.entries}
     assert not result.conflicts
     assert ("code" in entries, entries["query"]["since"]) == (False, "id")
-    assert entries["top"]["expression"] == 'replace(n, "0", "1")'
+    assert entries["top"]["expression"] == "datetime(at)"
     assert Sheet.from_json(sheet.to_json()) == sheet
 
 
@@ -156,3 +156,39 @@ def test_stored_formulas_keep_their_results(stored):
     with Flow.load("defaults/formulas/case.flow.json").run(wait=True) as run:
         result = run.output("result").to_json(orient="records", date_format="iso")
     assert json.loads(result) == release
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("DATE (at) > date(trim(`date(x)`))", "datetime(at) > datetime(trim(`date(x)`))"),
+        ("(date(date(at)))", "(datetime(datetime(at)))"),
+        ("at > date '2024-01-31 10:00'", "at > timestamp '2024-01-31 10:00'"),
+        ('dt.date(at) in (date("2024-01-31"), date(y, 1, 1))', None),
+        ("date(", None),
+    ],
+)
+def test_a_stored_date_keeps_its_time(old, new):
+    (entry,) = FlowDocument([OLD | {"more": [{"column": "x", "expression": old}]}])
+    assert entry["more"][0]["expression"] == (new or old)
+
+
+@since(7)
+@pytest.mark.parametrize("is_pasted", [False, True])
+def test_stored_tables_keep_their_order_through_a_move(stored, is_pasted):
+    folder = Path("defaults/append-order")
+    flow = Flow.load(folder / "case.flow.json")
+    if is_pasted:
+        entries = json.loads((folder / "case.flow.json").read_bytes())
+        flow.replace(export_questions(installed())["editor.migrate"](entries))
+    flow["new"].set(y=900)
+    release = json.loads((folder / "release.json").read_bytes())["tables"]["default"]
+    assert flow.run(wait=True).output("default").to_dict("records") == release
+
+
+def test_a_drawn_sender_does_not_overtake_those_of_the_code():
+    drawn = [{"id": id, "type": "read table", "y": 900, "wires": [["all"]]} for id in "ab"]
+    drawn.append({"id": "all", "type": "append tables", "wires": [[]]})
+    stored = [{"id": each["id"], "code": None, "canvas": each} for each in drawn]
+    sheet = Sheet.from_json({"flow": "flow", "code": [], "edits": stored})
+    assert "order" not in sheet.edits["all"].canvas

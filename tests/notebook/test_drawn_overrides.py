@@ -83,7 +83,7 @@ def test_a_move_is_an_override_only_if_it_reorders_inputs(kernel):
     def cell():
         flow = Flow("two")
         tables = [flow.read_table(f"{name}.csv", name=name) for name in "ab"]
-        flow.gather(*tables).append_tables(name="all")
+        flow.gather(*tables).report(name="all")
         return flow
 
     flow = kernel.cell(cell, "a")

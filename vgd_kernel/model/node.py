@@ -64,7 +64,7 @@ if TYPE_CHECKING:
 Role = Literal[
     "calls tools", "tool", "conversation", "reply", "public", "input", "stream", "collector",
     "graph", "step output", "runs notebook", "combines inputs", "python code", "starts batches",
-    "writes prompts", "outside text",
+    "writes prompts", "outside text", "lists inputs",
 ]  # fmt: skip
 """A behavior that a feature's node type declares to the core.
 
@@ -83,6 +83,7 @@ Role = Literal[
 - ``step output``: it hands what the node in its field ``step`` sends to that node's graph.
 - ``runs notebook``: a kernel runs the file in its field ``notebook``, which follows renames.
 - ``combines inputs``: it makes one result of what arrives on several wires.
+- ``lists inputs``: its ``order`` lists its senders as they are wired, whatever their positions.
 - ``python code``: its field ``code`` is Python code, which runs as that of a *python* node does.
 - ``starts batches``: it runs the steps after it as a batch for each event, and they are placed with
   it (`PlatformContext.run_batch`).

@@ -22,10 +22,11 @@ from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.document.layout import FIRST_X, FIRST_Y, STEP_X, STEP_Y
 from vgd_kernel.model.document.partial_runs import Part, part_of
 from vgd_kernel.model.document.pins import pins_of, without_pin
+from vgd_kernel.model.document.wiring import inputs_of, listed_places
 from vgd_kernel.model.errors import FlowError, FlowSyntaxError, Problem, UnknownNodeError
 from vgd_kernel.model.flow import Change, Entry, FlowDocument, document_lock
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.registry import has_type, stamped
+from vgd_kernel.model.registry import has_role, has_type, stamped
 from vgd_kernel.model.revisions.difference import differences
 from vgd_kernel.notebook import cell_runs, job_flows
 from vgd_kernel.notebook.cells.recorder import recorded
@@ -656,7 +657,18 @@ class BaseFlow(FlowDocument):
 
     remove = recorded(FlowDocument.remove)
     replace = recorded(FlowDocument.replace)
-    wire = recorded(FlowDocument.wire)
+
+    @recorded
+    def wire(self, source: str, target: str, *, port: int = 0) -> None:
+        """Connect an output port to a node's input; see `FlowDocument.wire`."""
+        lists_inputs = has_role(self.entry(target), "lists inputs")
+        earlier = inputs_of(target, self.by_id()) if lists_inputs else []
+        super().wire(source, target, port=port)
+        if earlier and source not in earlier:
+            order = self.entry(target).get("order") or []
+            places = listed_places([*earlier, source], self.by_id(), order)
+            if unlisted := [id for id in (*earlier, source) if id not in places]:
+                super().update(target, {"order": [*order, *unlisted]})
 
     @recorded
     def unwire(self, source: str | NodeRef, target: str | NodeRef, *, port: int = 0) -> None:

@@ -218,9 +218,8 @@ def node_method(receiver: Any, name: str, type: str, returns: Any) -> Any:
             arguments = signature.bind(args, kwargs)
             if not is_flow and receiver._waits:
                 arguments = with_waiting(signature, arguments)
-            node = add_node(flow, type, arguments, sources, name)
-            _warn(flow, *signature.warnings(arguments))
-            return node
+            signature.check_call(arguments)
+            return add_node(flow, type, arguments, sources, name)
 
         if flow._program is None:
             return add()
@@ -279,6 +278,7 @@ def configure_node(node: NodeRef, args: Sequence[Any], kwargs: Mapping[str, Any]
     arguments = signature.bind(args, kwargs)
     if placing := sorted(arguments.keys() & {"id", "at", "tab", "omit"}):
         raise NodeArgumentError(f"configure() cannot change {placing[0]}, only a node's settings.")
+    signature.check_call((signature.arguments(entry) or {}) | arguments)
     with _discarding_on_error(flow):
         senders: list[NodeRef] = []
         _resolve(flow, signature, arguments, senders)
@@ -293,8 +293,6 @@ def configure_node(node: NodeRef, args: Sequence[Any], kwargs: Mapping[str, Any]
             flow.update(node.id, {"wires": [*wires, *([] for _ in range(outputs))][:outputs]})
         for sender in senders:
             flow.connect(sender, node)
-    unchanged = signature.arguments(entry) or {}
-    _warn(flow, *signature.warnings(unchanged | arguments))
 
 
 def _warn(flow: Flow, *texts: str) -> None:

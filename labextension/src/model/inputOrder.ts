@@ -3,7 +3,7 @@
  * a downward flow, unless its `order` lists them; see `vgd_kernel/model/document/wiring.py`.
  */
 
-import { sameJson, wiresOf, type Entry, type Json } from './entry.js';
+import { sameJson, wiresOf, type Entry, type Json, type WireEnds } from './entry.js';
 import type { FlowWriter } from './flow.js';
 import { withSenders } from './furtherTables.js';
 import type { Direction } from './geometry.js';
@@ -12,6 +12,11 @@ import { withoutPrefix } from './palette.js';
 /** Whether the order of a node's inputs affects its result. */
 export function ordersInputs({ type }: Entry): boolean {
   return ['append tables', 'report'].includes(withoutPrefix(type));
+}
+
+/** Whether they count in the order of their wiring, so that no move may change it. */
+function listsInputs({ type }: Entry): boolean {
+  return withoutPrefix(type) === 'append tables';
 }
 
 function topDown(writer: FlowWriter, id: string): string[] {
@@ -74,11 +79,11 @@ export function inputOrders(entries: readonly Entry[], direction?: Direction): s
   return [...byPosition, ...byField];
 }
 
-/** Makes an automatic move, and lists the inputs of each node that would read them otherwise. */
-export function keepingInputs(writer: FlowWriter, move: () => void): void {
+/** Makes a move, and lists the inputs of each chosen node that would read them otherwise. */
+export function keepingInputs(writer: FlowWriter, move: () => void, isChosen = ordersInputs): void {
   const { direction } = writer;
   const entries = writer.entries();
-  const before = entries.filter(ordersInputs).map(entry => {
+  const before = entries.filter(isChosen).map(entry => {
     return { id: entry.id, order: entry['order'], inputs: inputsOf(entries, entry.id, direction) };
   });
   move();
@@ -96,6 +101,16 @@ export function listInputs(writer: FlowWriter, id: string): void {
     writer.update(id, { order: topDown(writer, id) });
 }
 
+/** Draws a wire. A node that lists its inputs reads the new one last. */
+export function addingInput(writer: FlowWriter, ends: WireEnds, draw: () => void): void {
+  const entry = writer.get(ends.target);
+  const earlier =
+    entry && listsInputs(entry) ? inputsOf(writer.entries(), entry.id, writer.direction) : [];
+  draw();
+  if (earlier.length > 0 && !earlier.includes(ends.source) && writer.get(ends.source))
+    writer.update(ends.target, { order: [...earlier, ends.source] });
+}
+
 /** Updates the fields that name a node's inputs: their `order`, and the tables of a join or pipe. */
 export function replaceInput(
   writer: FlowWriter,
@@ -108,7 +123,8 @@ export function replaceInput(
   if (Array.isArray(listed) && listed.includes(old)) {
     const ids = (listed as Json[]).flatMap<Json>(each => (each === old ? inputs : [each]));
     const order = [...new Set(ids)];
-    writer.update(id, { order: sameJson(order, topDown(writer, id)) ? undefined : order });
+    const isImplied = entry && !listsInputs(entry) && sameJson(order, topDown(writer, id));
+    writer.update(id, { order: isImplied ? undefined : order });
   }
   if (entry?.['right'] === old && inputs.length === 1) writer.update(id, { right: inputs[0] });
   if (!entry || inputs.length !== 1) return;
@@ -116,11 +132,13 @@ export function replaceInput(
   if (tables) writer.update(id, tables);
 }
 
-/** Makes a move, and drops the `order` of each node whose inputs it rearranges. */
+/** Makes a move, which rearranges the sections of a report, but never appended tables. */
 export function reorderingInputs(writer: FlowWriter, move: () => void): void {
-  const listing = writer.entries().filter(entry => entry['order'] && ordersInputs(entry));
+  const listing = writer
+    .entries()
+    .filter(entry => entry['order'] && ordersInputs(entry) && !listsInputs(entry));
   const before = listing.map(({ id }) => [id, topDown(writer, id)] as const);
-  move();
+  keepingInputs(writer, move, listsInputs);
   for (const [id, inputs] of before) {
     if (!sameJson(inputs, topDown(writer, id))) writer.update(id, { order: undefined });
   }

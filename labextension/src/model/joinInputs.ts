@@ -8,6 +8,7 @@ import { addWire, removeWire } from './commands.js';
 import { isObject, tabOf, textOf, wiresOf, type Entry, type Json, type WireEnds } from './entry.js';
 import type { FlowWriter } from './flow.js';
 import { withSenders } from './furtherTables.js';
+import { addingInput } from './inputOrder.js';
 import type { NodeType, Palette } from './palette.js';
 import { isPort } from './ports.js';
 import { wiresOn } from './wires.js';
@@ -98,7 +99,9 @@ export function connect(
   ends: WireEnds,
   input?: JoinInput
 ): void {
-  addWire(writer, ends);
+  addingInput(writer, ends, () => {
+    addWire(writer, ends);
+  });
   const join = writer.get(ends.target);
   const type = palette.get(join?.type ?? '');
   const field = senderField(type);

@@ -605,22 +605,15 @@ def test_later_code_finds_a_drawn_node_by_the_id_that_the_code_gives_it(notebook
 
 def test_the_order_of_inputs_is_written_when_a_move_changes_it(notebook):
     source = (
-        "a = flow.python(\"def handle(msg): return {'payload': [{'n': 1}]}\", name=\"a\")\n"
-        "b = flow.python(\"def handle(msg): return {'payload': [{'n': 2}]}\", name=\"b\")\n"
-        "flow.gather(a, b).append_tables()"
+        'a = flow.read_table("a.csv", name="a")\nb = flow.read_table("b.csv", name="b")\n'
+        "flow.gather(a, b).report()"
     )
     book = notebook(HEAD + source)
     book.draw(lambda c: c.set("a", y=500))
-    assert body(book) == source.replace(
-        "(a, b).append_tables()", '(b, a).append_tables(order=["b", "a"])'
-    )
-    with book.fresh().run() as run:
-        run.send("a")
-        run.send("b")
-        run.wait()
-        assert list(run.output("append-tables")["n"]) == [2, 1]
+    assert body(book) == source.replace("(a, b).report()", '(b, a).report(order=["b", "a"])')
+    assert book.fresh().entry("report")["order"] == ["b", "a"]
     book.restart()
-    assert book.draw(lambda c: c.set("append-tables", x=900)).endswith('order=["b", "a"])')
+    assert book.draw(lambda c: c.set("report", x=900)).endswith('order=["b", "a"])')
     book.draw(lambda c: c.set("a", y=500), lambda c: c.set("a", y=0))
     assert body(book) == source
 

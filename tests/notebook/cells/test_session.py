@@ -180,7 +180,7 @@ flow = Flow("a")
 one, two = flow.read_table("1.csv", name="one"), flow.read_table("2.csv", name="two")
 """
     View(lab, lab.run(source)).set("one", y=900)
-    flow = lab.run(source + "flow.gather(one, two).append_tables()")
+    flow = lab.run(source + "flow.gather(one, two).report()")
     assert flow.entry("one")["y"] < flow.entry("two")["y"]
 
 
@@ -188,7 +188,7 @@ def test_removing_a_written_order_swaps_the_rows_of_whole_branches(lab):
     source = """from vgd_kernel import Flow
 flow = Flow("a")
 one = flow.read_table("1.csv", name="read").unique_rows(name="one")
-flow.gather(one, flow.read_table("2.csv", name="two")).append_tables(name="all")
+flow.gather(one, flow.read_table("2.csv", name="two")).report(name="all")
 """
     view = View(lab, lab.run(source))
     for id in ("read", "one"):
@@ -204,7 +204,7 @@ flow.gather(one, flow.read_table("2.csv", name="two")).append_tables(name="all")
 TABLES = """from vgd_kernel import Flow
 flow = Flow("a")
 one, two = flow.read_table("1.csv", name="one"), flow.read_table("2.csv", name="two")
-flow.gather(one, two).append_tables(name="all")
+flow.gather(one, two).report(name="all")
 """
 
 

@@ -21,7 +21,8 @@ such as `col("price")`. To run an example, first import `Flow` and `col` from `v
 _WRITTEN_AS = {
     "if": "col.when(condition, then, otherwise)",
     "when": "col.when(condition).then(value).otherwise(value)",
-    "replace_value": "x.replace(0, 1)",
+    "replace_value": "x.replace(old, new)",
+    "replace": "x.str.replace_all(old, new, literal=True)",
     "env": "expr.env(name)",
 }
 """The functions that have another name in Python."""

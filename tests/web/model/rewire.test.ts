@@ -9,6 +9,7 @@ import {
 } from '../../../labextension/src/model/commands.js';
 import { copies } from '../../../labextension/src/model/copy.js';
 import { FlowDoc } from '../../../labextension/src/model/flow.js';
+import { connect } from '../../../labextension/src/model/joinInputs.js';
 import { detachNodes, isChainSection } from '../../../labextension/src/model/rewire.js';
 
 const node = (id: string, ...wires: string[][]) => ({ id, type: 'x', z: 't', x: 0, y: 0, wires });
@@ -87,9 +88,9 @@ describe('a field that names an input', () => {
 
 describe('the inputs of a node without an order', () => {
   const at = (id: string, y: number, ...to: string[]) => ({ ...node(id, to), y });
-  function inserted(y: number): FlowDoc {
+  function inserted(y: number, type = 'report'): FlowDoc {
     const doc = new FlowDoc();
-    const all = { ...node('all'), type: 'append tables' };
+    const all = { ...node('all'), type };
     doc.load(JSON.stringify([at('a', 0, 'all'), at('b', 100, 'all'), at('new', y), all]));
     doc.change(writer => {
       spliceWire(writer, { source: 'a', port: 0, target: 'all' }, 'new');
@@ -120,6 +121,23 @@ describe('the inputs of a node without an order', () => {
       return orderOf(doc);
     });
     expect(orders).toEqual([['new', 'b'], undefined]);
+  });
+
+  it('of appended tables stay in order through moves, and a new wire comes last', () => {
+    const doc = new FlowDoc();
+    const all = { ...node('all'), type: 'append tables' };
+    doc.load(JSON.stringify([at('a', 0, 'all'), at('b', 100, 'all'), at('new', -900), all]));
+    for (const y of [-100, 100, -100]) {
+      doc.change(writer => {
+        moveEntries(writer, new Map([['b', { x: 0, y }]]));
+      });
+      expect(orderOf(doc)).toEqual(['a', 'b']);
+    }
+    doc.change(writer => {
+      connect(writer, new Map(), { source: 'new', port: 0, target: 'all' });
+    });
+    expect(orderOf(doc)).toEqual(['a', 'b', 'new']);
+    expect(orderOf(inserted(50, 'append tables'))).toEqual(['new', 'b']);
   });
 
   it('keep it in a copy', () => {

@@ -691,6 +691,18 @@ class _Methods(Symbol):
             2     9     low
             3    18    high
         """
+    def datetime(self) -> Column:
+        r"""Parses text such as "2024-01-31 09:30", and keeps its time of day.
+
+        Example:
+            >>> table = Flow().inject({"iso": ["2024-01-31", "2024-02-29", "2025-12-31", None]})
+            >>> table.add_column(parsed=col("iso").datetime()).output()
+                      iso     parsed
+            0  2024-01-31 2024-01-31
+            1  2024-02-29 2024-02-29
+            2  2025-12-31 2025-12-31
+            3         NaN        NaT
+        """
     def day(self) -> Column:
         r"""The day of the month.
 
@@ -1538,28 +1550,6 @@ class _Methods(Symbol):
             1       90  1.570796
             2      180  3.141593
             3     <NA>      <NA>
-        """
-    def rank(self, method: Literal['min', 'max', 'average', 'dense', 'ordinal'] = 'min', *, descending: bool = True) -> Column:
-        r"""The rank. State descending: unlike in polars, the largest value is 1 by default.
-
-        Example:
-            >>> table = Flow().inject({"score": [70, 90, 90, 60]})
-            >>> table.add_column(place=col("score").rank(descending=True)).output()
-               score  place
-            0     70      3
-            1     90      1
-            2     90      1
-            3     60      4
-            >>> table.add_column(place=col("score").rank()).output()
-               score  place
-            0     70      3
-            1     90      1
-            2     90      1
-            3     60      4
-
-            Ties share the lowest rank. Without descending, the largest value is 1, with a
-            warning.
-            In polars, place is [2.0, 3.5, 3.5, 1.0].
         """
     def replace_strict(self, old: Iterable[Any] | Mapping[Any, Any] | Any, new: Iterable[Any] | Any = ..., *, default: Any = ..., return_dtype: DataType | None = None) -> Column:
         r"""Replaces whole values by a mapping such as {1: "web", 2: "shop"}, or by two lists. Any other value becomes the default, and is an error if there is none.

@@ -69,8 +69,10 @@ _UNITS = {
     "milliseconds": "1ms",
 }  # fmt: skip
 _NOT_GIVEN: Any = ...
-_VALUE = re.compile(r"null|true|false|-?\d[\d.]*([eE][-+]?\d+)?")
-"""The formula of a constant that is not a string."""
+STATE_DIRECTION = (
+    "Add descending=True to give 1 to the largest value, or descending=False to give it to the "
+    "smallest."
+)
 
 
 @cache
@@ -287,28 +289,26 @@ class Column(Expression["Column"], ColumnMethods):
         return self._call(name, *([digits] if digits else []))
 
     def replace(self, old: Any, new: Any = _NOT_GIVEN) -> Column:
-        """Replace whole values, or in text every occurrence of a substring.
+        """Replace whole values: one by another, or several by a mapping or by two lists.
 
-        ``replace(0, 1)`` replaces whole values in a column of numbers. A mapping, two lists or None
-        do so in any column. For parts of text, prefer ``.str.replace_all(…, literal=True)``.
+        For parts of text, use ``.str.replace_all(…, literal=True)``.
 
         Example:
             >>> table = Flow().inject({"item": ["Green tea", "Coffee", "Black tea", None]})
-            >>> table.add_column(drink=col("item").replace({"Coffee": "Espresso"})).output()
+            >>> table.add_column(
+            ...     drink=col("item").replace({"Green tea": "Tea", "Black tea": "Tea"}),
+            ... ).output()
+                    item   drink
+            0  Green tea     Tea
+            1     Coffee  Coffee
+            2  Black tea     Tea
+            3        NaN     NaN
+            >>> table.add_column(drink=col("item").replace("Coffee", "Espresso")).output()
                     item      drink
             0  Green tea  Green tea
             1     Coffee   Espresso
             2  Black tea  Black tea
             3        NaN        NaN
-            >>> table.add_column(drink=col("item").replace("tea", "chai")).output()
-                    item       drink
-            0  Green tea  Green chai
-            1     Coffee      Coffee
-            2  Black tea  Black chai
-            3        NaN         NaN
-
-            Given two strings, it replaces a part of the text.
-            In polars, drink is ["Green tea", "Coffee", "Black tea", None].
         """
         arguments = [old] if new is _NOT_GIVEN else [old, new]
         if isinstance(old, Mapping) or _is_several(old):
@@ -316,9 +316,41 @@ class Column(Expression["Column"], ColumnMethods):
             return _spelled(self._call_code("replace", *arguments), replaced)
         if new is _NOT_GIVEN:
             raise NodeArgumentError("replace() takes an old and a new value, or a mapping.")
-        is_of_values = any(_VALUE.fullmatch(formula_of(each)) for each in arguments)
-        name = "replace_value" if is_of_values else "replace"
-        return _function(self._call_code("replace", old, new), name, self, old, new)
+        result = _function(self._call_code("replace", old, new), "replace_value", self, old, new)
+        result._is_text = self._is_text or _column(new)._is_text
+        return result
+
+    def rank(
+        self,
+        method: Literal["min", "max", "average", "dense", "ordinal"] = "min",
+        *,
+        descending: bool = _NOT_GIVEN,
+    ) -> Column:
+        """The rank. ``descending`` is required: True gives 1 to the largest value.
+
+        Example:
+            >>> table = Flow().inject({"score": [70, 90, 90, 60]})
+            >>> table.add_column(place=col("score").rank(descending=True)).output()
+               score  place
+            0     70      3
+            1     90      1
+            2     90      1
+            3     60      4
+            >>> table.add_column(place=col("score").rank(descending=False)).output()
+               score  place
+            0     70      2
+            1     90      3
+            2     90      3
+            3     60      1
+
+            Ties share the lowest rank.
+            In polars, place is [2.0, 3.5, 3.5, 1.0].
+        """
+        if descending is _NOT_GIVEN:
+            raise NodeArgumentError(f"rank() has no direction. {STATE_DIRECTION}")
+        function = functions_in("")["rank"]
+        bound = function.bind([self, method], {"descending": descending})
+        return _declared_call(function, self, bound)
 
     def over(
         self,
@@ -464,16 +496,19 @@ class Column(Expression["Column"], ColumnMethods):
         return _spelled(self._call_code("null_count"), self.len() - self.count())
 
     def date(self) -> Column:
-        """Convert a string such as "2024-01-31" to a date.
+        """Convert a timestamp, or a string such as "2024-01-31", to its day.
 
         Example:
-            >>> table = Flow().inject({"iso": ["2024-01-31", "2024-02-29", "2025-12-31", None]})
-            >>> table.add_column(parsed=col("iso").date()).output()
-                      iso     parsed
-            0  2024-01-31 2024-01-31
-            1  2024-02-29 2024-02-29
-            2  2025-12-31 2025-12-31
-            3         NaN        NaT
+            >>> table = Flow().inject({
+            ...     "start": ["2024-01-31 09:20", "2024-02-29 17:45", "2024-07-01 00:00", None],
+            ... })
+            >>> table = table.add_column(start=col("start").str.to_datetime())
+            >>> table.add_column(day=col("start").date()).output()
+                            start         day
+            0 2024-01-31 09:20:00  2024-01-31
+            1 2024-02-29 17:45:00  2024-02-29
+            2 2024-07-01 00:00:00  2024-07-01
+            3                 NaT        None
         """
         return self._call("date")
 
@@ -883,7 +918,8 @@ def _column(value: Any) -> Column:
     if (number := as_number(value)) is not None:
         return Column("", repr(number), 7 if number < 0 else _ATOM)
     if isinstance(value, datetime.date):
-        return _function("", "date", value.isoformat())
+        name = "datetime" if isinstance(value, datetime.datetime) else "date"
+        return _function("", name, value.isoformat())
     if not isinstance(value, str):
         refuse_unfinished(value)
         raise NodeArgumentError(
@@ -1030,8 +1066,8 @@ def _declared_call(function: Function, owner: Symbol, bound: inspect.BoundArgume
     own = positional if owner is col else positional[1:]
     codes = [literal(_shown(*argument)) for argument in own]
     codes += (f"{each.name}={literal(_shown(each, value))}" for each, value in named)
-    if function.name == "rank" and bound.arguments.get("descending") is True:
-        codes.append("descending=True")  # the formula needs no default, but code without it warns
+    if function.name == "rank" and bound.arguments["descending"] is True:
+        codes.append("descending=True")  # only the formula has a default
     start = owner._call_code(function.name.rpartition(".")[2]).removesuffix(")")
     return _function(
         f"{start}{', '.join(codes)})",
@@ -1153,8 +1189,8 @@ def _call_of(syntax: Syntax) -> Any:
         return col.when(*arguments)
     if name == "when":
         return _choice_of(syntax)
-    if name == "replace":  # it takes a number for its digits
-        arguments[1:] = (str(x) if isinstance(x, int | float) else x for x in arguments[1:])
+    if name == "replace":  # the method of that name takes whole values, so it stays text
+        return col.formula(formula_of(_function("", name, *arguments, **named)))
     if name == "replace_value":
         name = "replace"
     if name == "rank":

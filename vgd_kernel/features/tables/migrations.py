@@ -2,14 +2,44 @@
 
 import re
 from collections.abc import Mapping
+from typing import Any
 
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.migrations.steps import Fields
 
 
-def unambiguous_formulas(entry: Fields, flow: Mapping[str, Fields]) -> Fields:
-    """Spell out the direction of ``rank(n)`` and the digits of ``replace(n, 0, 1)``."""
-    if not re.search("rank|replace", str(entry), re.IGNORECASE):
-        return {}  # the parser imports pandas
-    from vgd_kernel.features.tables.sugar.ambiguous_spellings import restated
+def dates_with_times(entry: Fields, flow: Mapping[str, Fields]) -> Fields:
+    """Write ``datetime(x)`` for ``date(x)``, which kept the time of day."""
 
-    return restated(entry)
+    def value_of(key: str, value: Any) -> Any:
+        if isinstance(value, list):
+            return [dates_with_times(row, flow) if isinstance(row, dict) else row for row in value]
+        is_formula = isinstance(value, str) and key.lower().endswith("expression")
+        return _with_times(value) if is_formula and "date" in value.lower() else value
+
+    return {key: value_of(key, value) for key, value in entry.items()}
+
+
+def _with_times(formula: str) -> str:
+    from vgd_kernel.features.tables.formulas.parser import parse  # it imports pandas
+
+    try:
+        calls = [call for call in parse(formula).find("call") if call.value == "date"]
+    except FlowError:  # the step reports it
+        return formula
+    starts = [
+        call.span[0]
+        for call in calls
+        if call.span and len(call.parts) == 1
+        if call.parts[0].form != "constant" or not re.fullmatch(r"[\d-]+", str(call.parts[0].value))
+    ]
+    for start in sorted(starts, reverse=True):
+        # Without parentheses, it is SQL's literal.
+        rest = re.sub(
+            r"(?i)date(\s*\()?",
+            lambda name: "datetime(" if name[1] else "timestamp",
+            formula[start:],
+            count=1,
+        )
+        formula = formula[:start] + rest
+    return formula

@@ -40,7 +40,7 @@ PARAMETER_HELP = {
         "percent": 'The percentage of rows for the action "share"',
     },
     "window": {
-        "descending": "Whether the largest value comes first. A rank warns unless you state it",
+        "descending": "Whether the largest value comes first. A rank requires it",
         "size": 'The number of rows in a moving window, or that "top" keeps in each group',
         "offset": 'How many rows "previous" looks back, or "next" looks ahead',
     },

@@ -119,15 +119,26 @@ def in_input_order(
     return sorted(senders, key=rank)
 
 
+def inputs_of(id: str, entries: Mapping[str, Mapping[str, Any]]) -> list[str]:
+    """Return the nodes that are wired to one, in the order in which it reads them."""
+    senders = (each for each in entries if any(to == id for _, to in wires_of(entries[each])))
+    return in_input_order(senders, entries, entries[id].get("order"))
+
+
 def listed_places(
     senders: Sequence[str], entries: Mapping[str, Mapping[str, Any]], order: Sequence[Any]
 ) -> dict[str, int]:
     """Map each sender to its index in a node's ``order`` field, where it has one.
 
     A listed node that is no sender stands for the unlisted senders that follow it, so that a step
-    which is added to the end of a branch keeps that branch's place.
+    which is added to the end of a branch keeps that branch's place. In a running flow, a subflow's
+    instance stands for the nodes in it.
     """
-    places = {id: order.index(id) for id in senders if id in order}
+    places = {}
+    for id in senders:
+        around = reachable([id], lambda each: [str(entries.get(each, {}).get("z"))])
+        if listed := [each for each in around if each in order]:
+            places[id] = order.index(listed[0])
     for index, start in enumerate(order):
         reached = [start] if isinstance(start, str) else []
         for id in reached:

@@ -81,6 +81,8 @@ def for_digest(entry: Mapping[str, Any]) -> dict[str, Any]:
     """
     plain = {key: value for key, value in entry.items() if key != VERSION}
     for step in _STEPS.get(str(entry.get("type")), ()):
+        for key in step.undigested:
+            plain.pop(key, None)
         for key, value in step.adds.items():
             if key in plain and plain[key] == value:
                 del plain[key]

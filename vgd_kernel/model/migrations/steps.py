@@ -15,12 +15,14 @@ class Migration(NamedTuple):
         rewrite: Returns the fields to set. It takes the node, in which any field may be missing,
             and the stored entries by ID. These lack the rest of the flow if the node was pasted or
             drawn. A string names a function in the ``migrations`` module of the type's feature.
+        undigested: The fields of ``rewrite`` on which nothing that a node has stored depends.
     """
 
     number: int
     type: str
     adds: Fields = MappingProxyType({})
     rewrite: Callable[[Fields, Mapping[str, Fields]], Fields] | str | None = None
+    undigested: tuple[str, ...] = ()
 
 
 def _without_episodes(entry: Fields, flow: Mapping[str, Fields]) -> Fields:
@@ -53,20 +55,38 @@ def _listed(value: Any) -> list[Any]:
     return value if isinstance(value, list) else []
 
 
-_FORMULAS = "unambiguous_formulas"
+def _present_order(entry: Fields, flow: Mapping[str, Fields]) -> Fields:
+    """List the inputs of *append tables*, which were read from the top down."""
+    # `wiring` imports `FlowDocument`, which imports this module.
+    from vgd_kernel.model.document.wiring import inputs_of
+
+    def placed(node: Fields) -> Fields:
+        """Give a subflow's instance the position of the inner node that sends."""
+        match flow.get(node["type"].removeprefix("subflow:")):
+            case {"type": "subflow", "out": [{"wires": [{"id": str(id)}, *_]}, *_]} if id in flow:
+                return {**node, "x": flow[id].get("x"), "y": flow[id].get("y")}
+        return node
+
+    order = inputs_of(entry["id"], {id: placed(node) for id, node in flow.items()})
+    return {"order": order} if len(order) > 1 else {}
+
+
+_WITH_FORMULAS = (
+    "add column", "filter rows", "group rows", "pivot table", "resample", "sort rows", "window",
+)  # fmt: skip
 
 MIGRATIONS = (
     Migration(1, "anomaly", rewrite=_without_episodes),
-    Migration(1, "add column", {"more": []}, _FORMULAS),
+    Migration(1, "add column", {"more": []}),
+    *(Migration(2, type, rewrite="dates_with_times") for type in _WITH_FORMULAS),
+    Migration(2, "append tables", rewrite=_present_order, undigested=("order",)),
     Migration(1, "ask a person", {"public": False, "outputs": 1}),
     Migration(1, "chat model", {"api": ""}),
     Migration(1, "dates and texts", {"into": []}),
-    Migration(1, "filter rows", rewrite=_FORMULAS),
     Migration(
         1,
         "group rows",
         {"keyFormulas": [], "dropna": False, "orderBy": "", "orderLabels": ""},
-        _FORMULAS,
     ),
     Migration(
         1,
@@ -85,7 +105,6 @@ MIGRATIONS = (
             "orderBy": "",
             "orderLabels": "",
         },
-        _FORMULAS,
     ),
     Migration(1, "plot", {"orderBy": "", "orderLabels": ""}),
     Migration(1, "predict", {"input_column": "", "error_column": "", "probabilities": False}),
@@ -106,9 +125,9 @@ MIGRATIONS = (
             "formatCharts": False,
         },
     ),
-    Migration(1, "resample", {"keyFormulas": [], "dropna": False}, _FORMULAS),
+    Migration(1, "resample", {"keyFormulas": [], "dropna": False}),
     Migration(1, "select columns", {"renameAll": []}),
-    Migration(1, "sort rows", rewrite=_FORMULAS),
+    Migration(2, "select columns", {"optional": []}),
     Migration(
         1,
         "sql",
@@ -122,7 +141,7 @@ MIGRATIONS = (
     ),
     Migration(2, "sql", rewrite=_staging_table),
     Migration(1, "structured output", {"code": "", "sandbox": ""}),
-    Migration(1, "window", {"expression": "", "descending": True, "keyFormulas": []}, _FORMULAS),
+    Migration(1, "window", {"expression": "", "descending": True, "keyFormulas": []}),
     Migration(
         1,
         "write table",

@@ -411,6 +411,7 @@ class Replay(Values):
         kinds = {signature.parameters[n].refers_to for n in arguments if n in signature.parameters}
         if (
             "z" in node.entry
+            and len(sources) < 2  # it may list them
             and kinds <= {"", "function"}
             and not arguments.keys() & OPTIONS.keys()
         ):

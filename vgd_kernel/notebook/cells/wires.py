@@ -302,8 +302,8 @@ def _drop_wiring(editor: Editor, wire: Wire, *, removed: bool) -> bool:
 # The order of a node's inputs
 
 
-def sort_gathered(editor: Editor, id: str) -> None:
-    """Make ``flow.gather(…)`` list a node's inputs as it reads them, if the edit changed them."""
+def sort_gathered(editor: Editor, id: str, order: list[str] | None = None) -> None:
+    """Make ``flow.gather(…)`` list a node's inputs in an order, or else as it now reads them."""
     replay, step = editor.replay, editor.replay.makers[id]
     if not isinstance(step.code, ast.Call) or step.node != id:
         return
@@ -311,8 +311,9 @@ def sort_gathered(editor: Editor, id: str) -> None:
     senders = {item: output[0] for item in items if (output := replay.output(item))}
     if len(items) < 2 or len(senders) < len(items):
         return
-    inputs = _inputs(replay, id)
-    if inputs == _inputs(editor.original, id) or not set(senders.values()) <= set(inputs):
+    inputs = _inputs(replay, id) if order is None else order
+    is_unchanged = order is None and inputs == _inputs(editor.original, id)
+    if is_unchanged or not set(senders.values()) <= set(inputs):
         return
     ordered = sorted(items, key=lambda item: inputs.index(senders[item]))
     text = step.statement.text

@@ -21,6 +21,7 @@ from vgd_kernel.model import Registry
 from vgd_kernel.model.checks import ignored_fields
 from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.registry import has_role
 from vgd_kernel.notebook.cells import chains, waiting, wires
 from vgd_kernel.notebook.cells.argument_values import module_of
 from vgd_kernel.notebook.cells.comparison import Wire, settings, wires_in
@@ -89,7 +90,9 @@ def finish(editor: Editor) -> Draft:
         EditRefused: The code does not build the target.
     """
     for each in editor.pending("reference"):
-        if each.key == "order":
+        if each.key == "order" and has_role(editor.target[each.id], "lists inputs"):
+            wires.sort_gathered(editor, each.id, editor.target[each.id].get("order") or [])
+        if each.key == "order" and each in editor.todo:
             for sender in editor.target[each.id].get("order") or ():
                 editor.fix_id(sender, f"to {editor.label(each.id)}")
     write_fields(editor, may_append=True)
@@ -129,11 +132,16 @@ def order_inputs(
         senders = list(dict.fromkeys(a for a, _, b in wires_in(target) if b == id))
         if not replay.entries.keys() >= {*senders}:
             continue
+        plain = {key: value for key, value in entry.items() if key != "order"}
+        if has_role(entry, "lists inputs"):  # the code lists them too, by wiring them
+            order = _wanted_order(editor, id, senders, target)
+            new = plain | {"order": order} if len(order) > 1 else plain
+            changed |= {id: new} if new != entry else {}
+            continue
         target_order = _wanted_order(editor, id, senders, previous)
         placed = replay.placed if len(senders) > 1 else replay.entries
         senders.sort(key=list(replay.entries).index)
         written = replay.to_live(replay.entries[id]).get("order")
-        plain = {key: value for key, value in entry.items() if key != "order"}
         is_stale = written is not None and sorted(written) != sorted(senders)
         final = placed if positions == "code" else target
         is_on_canvas = target_order == in_input_order(senders, final, written)
@@ -161,7 +169,7 @@ def _wanted_order(
     staying = [each for each in senders if each in older and each in previous]
     if in_input_order(staying, previous) != in_input_order(staying, target):
         return in_input_order(senders, target)
-    order = target[id].get("order")
+    order = target[id].get("order") or (older if has_role(target[id], "lists inputs") else None)
     if not (gone := [each for each in older if each not in senders]):
         return in_input_order(senders, target, order)
     successors = {

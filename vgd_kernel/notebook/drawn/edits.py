@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from vgd_kernel.model.flow import Change, Entry
-from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.registry import Registry, has_role
 from vgd_kernel.model.revisions.difference import MISSING, same
 from vgd_kernel.model.revisions.three_way import Merged, merge
 from vgd_kernel.notebook.drawn.identity import renamed, state_of
@@ -98,6 +98,8 @@ def merged(code: Mapping[str, Entry], edits: Mapping[str, Edit]) -> Merged:
             changed = edit.code.keys() | edit.canvas.keys()
             rest = {key: value for key, value in now.items() if key not in changed}
             base[id], ours[id] = rest | edit.code, rest | edit.canvas
+        if now is not None and id in base and "order" in now and has_role(now, "lists inputs"):
+            base[id] = {"order": now["order"], **base[id]}  # it comes with the code's wires
         if edit.passed and now is not None and state_of(now) in edit.passed:
             wires = {key: value for key, value in base[id].items() if key in _REFERENCES}
             base[id] = {**now, **wires}

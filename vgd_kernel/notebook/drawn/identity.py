@@ -139,7 +139,8 @@ def renamed(entry: Entry, ids: Mapping[str, str], configs: Mapping[str, str]) ->
     """
 
     def fresh(key: str, value: Any) -> Any:
-        if key in _REFERENCES:
+        is_order = key == "order" and isinstance(value, list)
+        if key in _REFERENCES or (is_order and all(isinstance(each, str) for each in value)):
             return _replaced(value, ids)
         if key in ("id", "z", "g"):
             return ids.get(value, value)

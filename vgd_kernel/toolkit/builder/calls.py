@@ -125,7 +125,7 @@ def arguments_of(
         if each.refers_to.startswith("config:")
         and not is_built(entry.get(each.keys[0]), each.refers_to.removeprefix("config:"))
     ]
-    arguments = signature.arguments(signature.restate(entry), without=[*dangling, *without])
+    arguments = signature.arguments(entry, without=[*dangling, *without])
     for name, value in (arguments or {}).items():
         refers_to = signature.parameters[name].refers_to if name in signature.parameters else ""
         if arguments and refers_to.startswith("config:"):

@@ -130,9 +130,7 @@ class Sugar:
             several values of one, and otherwise nothing.
         modernize: Takes a node that a form has changed. Returns fields that give the same result
             in today's spelling.
-        restate: Takes fields. Returns them with the same meaning, in spellings whose code is
-            unambiguous.
-        warnings: Takes the bound arguments of a call in Python, and returns what to log about them.
+        check_call: Takes the bound arguments of a call in Python, and raises if one is missing.
         default_modes: Takes the fields of a call, and returns the modes that they select unless
             the call names others. Stored flows are not affected.
         required_with_name: Fields that a call with ``name`` must set too, each with the reason.
@@ -159,8 +157,7 @@ class Sugar:
     finish: Callable[[dict[str, Any]], dict[str, Any]] | None = None
     merge_positional: Callable[[Sequence[Any]], dict[str, Any]] = lambda arguments: {}
     modernize: Callable[[Fields], Fields] = lambda entry: {}
-    restate: Callable[[Fields], dict[str, Any]] = dict
-    warnings: Callable[[Fields], Sequence[str]] = lambda arguments: ()
+    check_call: Callable[[Fields], None] = lambda arguments: None
     default_modes: Callable[[Fields], Fields] = lambda fields: {}
     required_with_name: Mapping[str, str] = field(default_factory=dict)
     example: str = ""

@@ -81,8 +81,7 @@ class Signature:
         example: A call, or an empty string.
         data_name: See `Sugar.data_name`.
         carry_classes: See `Sugar.carry_classes`.
-        restate: See `Sugar.restate`.
-        warnings: See `Sugar.warnings`.
+        check_call: See `Sugar.check_call`.
         step_names: The names of the `STEP_PARAMETERS` by key; empty if the type has no input.
         doc: Its help: the docstring of the type, or the summary of a variant.
         mode: The fields that a variant fixes; empty for the type's own method.
@@ -94,7 +93,7 @@ class Signature:
         self.method = snake_case(cls.spec.label or cls.spec.type)
         self.data_name, self._tidy_rows = sugar.data_name, sugar.tidy_rows
         self.carry_classes = sugar.carry_classes
-        self.restate, self.warnings = sugar.restate, sugar.warnings
+        self.check_call = sugar.check_call
         self._required_with_name = sugar.required_with_name
         self._default_modes, self._interpret = sugar.default_modes, sugar.interpret
         self._merge_positional, self._modernize = sugar.merge_positional, sugar.modernize
@@ -505,7 +504,6 @@ class Signature:
         for each in self.parameters.values():
             if each.respell and each.keys[0] in changed and isinstance(entry[each.keys[0]], str):
                 entry = entry | {each.keys[0]: each.respell(entry[each.keys[0]])}
-        entry = entry | {k: v for k, v in self.restate(entry).items() if k in changed}
         entry = entry | {k: v for k, v in _with_plain_numbers(entry).items() if k in changed}
         for key in (key for key in changed if entry[key] and _is_rows(entry[key])):
             old_rows = built[key] if _is_rows(built.get(key)) else ()

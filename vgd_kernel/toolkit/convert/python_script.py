@@ -11,9 +11,10 @@ from itertools import count
 from typing import Any
 
 from vgd_kernel.model.document.pins import without_pins
+from vgd_kernel.model.document.wiring import inputs_of
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.migrations import VERSION
-from vgd_kernel.model.registry import Registry, installed
+from vgd_kernel.model.registry import Registry, has_role, installed
 from vgd_kernel.model.revisions.difference import same
 from vgd_kernel.toolkit.builder.calls import Call, OutputRef, call_of
 from vgd_kernel.toolkit.builder.defaults import first_tab, free_id, new_tab
@@ -39,7 +40,11 @@ def python_script(
     Args:
         registry: Its node types; the installed ones by default.
     """
-    script = _Script(without_pins(document).entries(), name, registry or installed())
+    entries = without_pins(document).entries()
+    for entry in (each for each in entries if has_role(each, "lists inputs")):
+        if len(order := inputs_of(entry["id"], document.by_id())) > 1:
+            entry["order"] = order  # or the script's sequence of wires would decide
+    script = _Script(entries, name, registry or installed())
     imports = {"Flow": "vgd_kernel"} | script.imports()
     body = script.lines(imports)
     title = repr(f"The flow {name}, as Python.")

@@ -1,4 +1,4 @@
-"""``replace`` takes numbers as whole values, and warns where a text is both whole and a part."""
+"""Python's ``replace`` takes whole values, and warns where its text is only a part of some."""
 
 from decimal import Decimal
 
@@ -33,10 +33,13 @@ pytestmark = pytest.mark.usefixtures("in_empty_folder")
         ([True, False], False, None, [True, None]),
         (["n/a", "n/a yet"], "n/a", None, [None, "n/a yet"]),
         (["0", "10", "0.0"], 0, None, [None, "10", "0.0"]),
-        (["a0", "a10"], 0, 1, ["a1", "a11"]),
+        (["0", "10"], 0, 1, ["1", "10"]),
+        (["male", "female", "Male", None], "male", "M", ["M", "female", "Male", None]),
+        (["1", "1.0", "01"], "1", "one", ["one", "1.0", "01"]),
+        (["a", "b"], "c", "d", ["a", "b"]),
     ],
 )
-def test_a_value_is_replaced_as_a_whole_except_in_text(cells, old, new, expected):
+def test_a_value_is_replaced_as_a_whole(cells, old, new, expected):
     result, warnings = calculated(formula_of(col("x").replace(old, new)), x=cells)
     assert (repr(result.to_pylist()), warnings) == (repr(expected), [])
 
@@ -53,7 +56,7 @@ def test_numbers_are_replaced_as_in_polars():
 
 def test_the_stored_formula_still_replaces_digits():
     assert calculated("replace(x, 0, 1)", x=[10, 105])[0].to_pylist() == ["11", "115"]
-    assert repr(expression_of(parse("replace(x, 0, 1)"))) == 'col("x").replace("0", "1")'
+    assert calculated('replace(x, "male", "M")', x=["male", "female"])[1] == []
     assert repr(expression_of(parse("replace_value(x, 0, 1)"))) == 'col("x").replace(0, 1)'
 
 
@@ -61,20 +64,17 @@ def test_the_stored_formula_still_replaces_digits():
 @pytest.mark.parametrize(
     ("cells", "expression", "count"),
     [
-        (["male", "female", None], col("x").replace("male", "M"), 1),
-        (["male", "female"], col("x").replace("male", col("x")), 1),
-        (["0", "10"], col("x").replace(0, 1), 1),
-        (["male", "male", "other"], col("x").replace("male", "M"), 0),
-        (["female", "Male", None], col("x").replace("male", "M"), 0),
-        (["-", "a-b"], col("x").replace("-", ""), 0),
-        (["male", "female"], col("x").replace("female", "F").replace("male", "M"), 0),
+        (["female", "Male", None], col("x").replace("male", "M"), 1),
+        (["female"], col("x").replace("male", col("x")), 1),
+        (["a0", "10"], col("x").replace(0, 1), 1),
+        (["a-b"], col("x").replace("-", ""), 1),
+        (["female"] * 500 + ["male"], col("x").replace("male", "M"), 0),
+        (["other", None], col("x").replace("male", "M"), 0),
         (["male", "female"], col("x").replace({"male": "M"}), 0),
         (["male", "female"], col("x").str.replace_all("male", "M", literal=True), 0),
     ],
 )
-def test_a_text_that_is_whole_in_some_cells_and_part_of_others_warns(
-    is_streamed, cells, expression, count
-):
+def test_a_text_that_occurs_only_inside_cells_warns(is_streamed, cells, expression, count):
     _, log = outcome(source(x=cells).add_column(y=expression))
     assert log.count("inside longer values") == count
     assert "runs in memory" not in log
@@ -90,6 +90,6 @@ def test_a_text_that_is_whole_in_some_cells_and_part_of_others_warns(
         lambda rows, short: rows.add_column(y=short, z=short),
     ],
 )
-def test_each_step_warns_once_and_names_both_spellings(is_streamed, step):
-    _, log = outcome(step(source(x=["male", "female"]), col("x").replace("male", "M")))
-    assert log.count('.replace({"male": …})') == log.count('.str.replace_all("male"') == 1
+def test_each_step_warns_once_and_names_the_method_for_parts(is_streamed, step):
+    _, log = outcome(step(source(x=["other", "female"]), col("x").replace("male", "M")))
+    assert log.count('.str.replace_all("male"') == 1

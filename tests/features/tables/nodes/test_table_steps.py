@@ -91,8 +91,8 @@ def test_a_rule_keeps_its_rows_and_removing_keeps_all_the_others(sales):
         assert sorted(cells(others["id"]) + ids) == [1, 2, 3, 4, 5], one
 
 
-def test_rules_hold_all_or_any_and_unfinished_ones_are_passed_over():
-    rules = [rule("city", "==", "Bonn"), rule("qty", ">", 3), rule("qty", "<"), {}]
+def test_rules_hold_all_or_any_and_blank_ones_are_passed_over():
+    rules = [rule("city", "==", "Bonn"), rule("qty", ">", 3), {}]
     assert cells(result("filter rows", SALES, rules=rules)["id"]) == [1]
     assert cells(result("filter rows", SALES, rules=rules, match="any")["id"]) == [1, 3, 5]
 
@@ -145,8 +145,6 @@ def test_columns_are_chosen_ordered_and_renamed():
         "qty",
         "id",
     ]
-    frame, warnings = step("select columns", columns=["day", "gone"], action="drop").apply(SALES)
-    assert ("day" in frame, warnings) == (False, ['The table has no column "gone" to remove.'])
     with pytest.raises(FieldError, match='Two columns would be named "id"'):
         result("select columns", SALES, renames=swap[:1])
 
@@ -406,13 +404,6 @@ def test_the_order_of_dates_is_judged_by_all_days_of_a_log():
 def test_a_format_without_parts_of_a_date_is_refused():
     with pytest.raises(FieldError, match=r"use %d\.%m\.%Y"):
         result("dates and texts", SALES, column="day", action="write", format="DD.MM.YYYY")
-
-
-@pytest.mark.parametrize("fields", [{}, {"mode": "expression"}, {"rules": [{"column": "n"}]}])
-def test_a_filter_without_a_condition_says_that_it_keeps_all_rows(fields):
-    frame, warnings = step("filter rows", **fields).apply([{"n": 1}, {"n": 2}])
-    assert len(frame) == 2
-    assert warnings == ["The filter has no complete condition, so it keeps all rows."]
 
 
 BERLIN = "Europe/Berlin"

@@ -209,7 +209,7 @@ def messy(tmp_path, monkeypatch):
     late = read.filter_rows(col("id") > 50, id="late")
     late.add_column(double=col("price") * 2, id="add")
     late.group_rows(total=col("price").sum(), id="sum")
-    late.select_columns("gone", action="drop", id="drop")
+    flow.gather(late, late.select_columns("id")).append_tables(id="append")
     flow.read_table("messy.csv", types={"price": "number", "weight": "text"}, id="typed")
     panel = Panel(flow)
     panel.run()
@@ -242,7 +242,7 @@ def test_the_rows_of_a_steps_warning_have_the_bad_cells_first(messy):
 
 
 def test_another_warning_has_no_rows(messy):
-    assert messy.ask("data.warned", node="drop", warnings=[last_warning(messy, "drop")]) == [0]
+    assert messy.ask("data.warned", node="append", warnings=[last_warning(messy, "append")]) == [0]
 
 
 def test_a_readers_warning_has_no_rows_once_its_file_has_changed(messy):

@@ -217,12 +217,6 @@ def test_a_formula_has_one_type_on_every_day(expression, kind):
         assert to_arrow(step.apply(from_arrow(rows))[0])["x"].type == kind
 
 
-def test_date_says_that_it_keeps_the_time():
-    step = AddColumn(column="x", mode="expression", expression="date(at)")
-    (warning,) = step.apply(pd.DataFrame({"at": [pd.Timestamp("2025-03-01 08:30")]}))[1]
-    assert 'keeps any time of day in column "at"' in warning
-
-
 def test_a_day_without_values_keeps_the_types():
     table = from_arrow(
         pa.table({"s": pa.nulls(1, "string"), "n": pa.array([1], "int8"), "b": [True]})

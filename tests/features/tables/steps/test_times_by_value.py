@@ -128,9 +128,9 @@ def test_a_csv_append_warns_of_times_with_and_without_a_zone():
 
 @pytest.mark.parametrize("formula", ["date(t)", "date(trim(t))"])
 @pytest.mark.parametrize("time", ["00:00:00", "10:00:00"])
-def test_date_warns_of_a_time_in_text(is_streamed, formula, time):
+def test_date_drops_a_time_in_text(is_streamed, formula, time):
     node = source(t=["2024-01-30 00:00:00"] * 50 + [f"2024-01-31 {time}"]).add_column("d", formula)
-    assert ("keeps any time" in outcome(node)[1]) == (time[0] == "1")
+    assert str(outcome(node)[0]["d"][-1]).removesuffix(" 00:00:00") == "2024-01-31"
 
 
 @pytest.mark.parametrize("formula", ["today() - due > 30", "at - due > at", "(at - due) * 24 > 1"])

@@ -148,9 +148,8 @@ def text_wins(scope: Scope, *values: Value) -> Sequence[Value]:
 
 
 def _replace_value(scope: Scope, value: Value, old: Value, new: Value) -> Value:
-    has_null = old.constant is None or new.constant is None
-    if not has_null and value.kind not in ("number", "boolean", "unknown"):
-        return call(scope, "replace", [value, old, new], value.span)
+    if value.kind == "text":
+        value, new = text_wins(scope, value, new)
     if old.constant is None:
         return call(scope, "coalesce", [value, new], value.span)
     if old.constant is not UNDEFINED and value.kind != "unknown":
@@ -158,7 +157,26 @@ def _replace_value(scope: Scope, value: Value, old: Value, new: Value) -> Value:
             old = scope.to(value.kind, old)
         except FieldError:  # no number is "n/a", which the column may have on another day
             return value
+        if value.kind == "text" and old.constant:
+            _warn_if_only_inside(scope, value, literal(old.constant))
     return call(scope, "if", [operate(scope, "==", [value, old]), new, value], value.span)
+
+
+def _warn_if_only_inside(scope: Scope, text: Value, old: str) -> None:
+    """Warn where a spreadsheet, which replaces parts too, would have changed something."""
+    place = f' of column "{text.column}"' if text.column else ""
+    scope.table.warn_if(
+        f"inner_matches({scope.series(scope.to('text', text)).code}, {old})",
+        f"replace changed nothing, because it takes whole values, and {old} occurs only inside "
+        f"longer values{place}. For parts of text, use .str.replace_all({old}, …, literal=True).",
+        is_of_all=True,
+    )
+
+
+def _inner_matches_in_polars(text: Any, part: Any) -> Any:
+    import polars as pl
+
+    return pl.when(text.raw.str.contains(part.value, literal=True)).then(text.raw != part.value)
 
 
 def _replace_strict(
@@ -271,10 +289,10 @@ FUNCTIONS = (
     ),
     Function(
         "replace_value(value, old, new)",
-        "Replaces whole values in a column of numbers or booleans, as x.replace(0, 1) does in "
-        "Python. In text, it replaces a substring, unless the old or the new value is null.",
+        'Replaces whole values, as x.replace("male", "M") does in Python.',
         "unknown",
         _replace_value,
+        polars={"inner_matches": _inner_matches_in_polars},
         offered_on=None,
     ),
 )

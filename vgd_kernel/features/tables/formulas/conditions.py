@@ -35,6 +35,13 @@ class Condition(Item):
     value2: Text = Field(default="", title="And")
     values: list[Text] = Field(default=[], title="Values")
 
+    @property
+    def is_complete(self) -> bool:
+        """Whether it has a column, and the value that its test needs."""
+        test = self.test.removeprefix("not ")
+        needed = {"empty": True, "in": self.values, "between": self.value or self.value2}
+        return bool(self.column and needed.get(test, self.value))
+
     def write(self, table: Table, field: str) -> Value | None:
         """Return the row mask, or None if the rule is incomplete.
 

@@ -1,5 +1,6 @@
 """The basic functions of the formula language, and `call`, which writes the code of any."""
 
+import datetime
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
@@ -332,32 +333,9 @@ def _matches(scope: Scope, *arguments: Value) -> Value:
 
 
 def _replace(scope: Scope, text: Value, old: Value, new: Value) -> Value:
-    if old.constant not in (UNDEFINED, None):
-        _warn_of_whole_and_part(scope, text, str(old.constant))
     if old.constant is UNDEFINED or new.constant is UNDEFINED:
         return _by_row(scope, "replace", [text, old, new])
     return from_template(scope, "replace", _REPLACE, [text, old, new])
-
-
-def _warn_of_whole_and_part(scope: Scope, text: Value, old: str) -> None:
-    """Warn where pandas and polars, which replace only whole values, would differ unnoticed."""
-    if not any(map(str.isalnum, old)):
-        return
-    code = literal(old)
-    place = f' of column "{text.column}"' if text.column else ""
-    scope.table.warn_if(
-        f"whole_matches({scope.series(scope.to('text', text)).code}, {code})",
-        f"replace also changes {code} inside longer values{place}. For whole values, write "
-        f".replace({{{code}: …}}), or replace_strict with a default in a formula. For parts, write "
-        f".str.replace_all({code}, …, literal=True).",
-        is_of_variety=True,
-    )
-
-
-def _whole_matches_in_polars(text: Any, part: Any) -> Any:
-    import polars as pl
-
-    return pl.when(text.raw.str.contains(part.value, literal=True)).then(text.raw == part.value)
 
 
 def _like(flags: str) -> Write:
@@ -378,19 +356,18 @@ def _like_part(match: re.Match[str]) -> str:
     return "." if part == "_" else re.escape(part[-1])
 
 
+def _day(scope: Scope, value: Value) -> Value:
+    times = _TO_DATE(scope, value)
+    if times.kind != "date" or type(times.constant) is datetime.date:
+        return times
+    if isinstance(times.constant, datetime.datetime):
+        return _TO_DATE(scope, constant(times.constant.date().isoformat(), value.span))
+    return call(scope, "dt.date", [times], value.span)
+
+
 def _date(scope: Scope, *arguments: Value) -> Value:
     if len(arguments) == 1:
-        value, name = _TO_DATE(scope, *arguments), arguments[0].column
-        if not (value.is_single or arguments[0].is_day):
-            times = value.within()
-            place = f' in column "{name}"' if name else ""
-            # In SQL, date() drops the time, so both readings are valid.
-            scope.table.warn_if(
-                f"({times}.dt.hour + {times}.dt.minute) > 0",
-                f"date(…) keeps any time of day{place}. To drop the time, use "
-                "date(year(…), month(…), day(…)).",
-            )
-        return value
+        return _day(scope, *arguments)
     if len(arguments) != 3:
         problem = f"date was called with {len(arguments)} arguments"
         raise scope.wrong(problem, "Use date(text) or date(year, month, day).", arguments[0].span)
@@ -480,8 +457,10 @@ FUNCTIONS = (
     _F("number(text)", "Converts text to a number.", "number", _TO_NUMBER),
     _F("decimal(number, digits)", "Rounds to an exact decimal type.", "number", _decimal),
     _F("text(value)", "Converts any value to text.", "text", _converter("text")),
-    _F("date(text, *parts)", 'Parses text such as "2024-01-31", or builds date(year, month, day).',
-       "date", _date),
+    _F("date(text, *parts)", 'The day of a timestamp or of text such as "2024-01-31"; or '
+       "date(year, month, day).", "date", _date),
+    _F("datetime(text)", 'Parses text such as "2024-01-31 09:30", and keeps its time of day.',
+       "date", _TO_DATE),
     _F("round(number, digits=0)", "Rounds as Excel does; ties round away from zero.", "number",
        "round_decimal({0}, {1})"),
     _F("round_even(number, digits=0)", "Rounds ties to the even digit (banker's rounding).",
@@ -503,9 +482,8 @@ FUNCTIONS = (
     _F("right(text, count)", "The last characters.", "text", "{0}.str.slice(-{1})"),
     _F("substring(text, start, count)", "Extracts a substring; positions start at 1.", "text",
        "{0}.str.slice({1} - 1, {1} - 1 + {2})"),
-    _F("replace(text, old, new)", "Replaces every occurrence of a substring. In Python, a number, "
-       "boolean or None as an argument gives replace_value, and a mapping replaces whole values.",
-       "text", _replace, polars={"whole_matches": _whole_matches_in_polars}),
+    _F("replace(text, old, new)", "Replaces every occurrence of a substring. Python's x.replace is "
+       "replace_value.", "text", _replace, offered_on=None),
     _F("contains(text, part)", (
 "True if the text contains the substring (ignores case)."
 ), "boolean", _CONTAINS),

@@ -282,7 +282,7 @@ FUNCTIONS = (
              partial(_carried, reverse=True)),
     _ordered('rank(value, method: Literal["min", "max", "average", "dense", "ordinal"] = "min", *, '
              "descending: bool = True)",
-             "The rank. State descending: unlike in polars, the largest value is 1 by default.",
+             "The rank; the largest value is 1, unless descending is false.",
              "number", _rank),
     replace(_ordered("row_number()", "The row number, starting at 1.", "number", _row_number),
             offered_on="col"),

@@ -376,7 +376,8 @@ class _Parser:
             return self._case(span)
         if text.lower() in ("date", "timestamp") and self._next.kind == "text":
             value = self._atom()
-            return Syntax("call", "date", (value,), value.span and (span[0], value.span[1]))
+            name = "date" if text.lower() == "date" else "datetime"
+            return Syntax("call", name, (value,), value.span and (span[0], value.span[1]))
         if text.lower() == "interval" and self._next.kind in ("number", "text"):
             advice = "Add a number of days, as in day + 1, or use add_months(day, 1)."
             raise wrong("Unexpected interval", advice, self._field, span)

@@ -56,10 +56,11 @@ class AddColumn(TableStep):
     The field completes these functions:
 
     - **Basic functions**: `if`, `coalesce`, `is_empty`, `number`, `decimal`, `text`, `date`,
-      `round`, `round_even`, `floor`, `ceil`, `abs`, `sqrt`, `exp`, `log10`, `concat`, `lower`,
-      `upper`, `trim`, `length`, `left`, `right`, `substring`, `replace`, `contains`, `starts_with`,
-      `ends_with`, `matches`, `like`, `ilike`, `year`, `quarter`, `month`, `day`, `weekday`, `hour`,
-      `minute`, `week`, `iso_year`, `add_months`, `duration`, `hours`, `env`, `due_date`, `today`
+      `datetime`, `round`, `round_even`, `floor`, `ceil`, `abs`, `sqrt`, `exp`, `log10`, `concat`,
+      `lower`, `upper`, `trim`, `length`, `left`, `right`, `substring`, `replace`, `contains`,
+      `starts_with`, `ends_with`, `matches`, `like`, `ilike`, `year`, `quarter`, `month`, `day`,
+      `weekday`, `hour`, `minute`, `week`, `iso_year`, `add_months`, `duration`, `hours`, `env`,
+      `due_date`, `today`
     - **Missing values, choices and several columns**: `is_null`, `is_not_null`, `fill_null`,
       `when`, `clip`, `sum_horizontal`, `mean_horizontal`, `min_horizontal`, `max_horizontal`,
       `any_horizontal`, `all_horizontal`, `concat_str`, `format`

@@ -22,8 +22,9 @@ class AppendTables(TableStep):
     """Appends any number of tables, matching their columns by name.
 
     Wire all tables to the input. The node waits for one table from each connected node, and appends
-    them in the order of those nodes on the canvas, from top to bottom, unless the code sets
-    `order`. If a table lacks a column, its rows are empty there, and a warning says so.
+    them in the order in which they were connected, or in the `order` that the code sets. If a table
+    lacks a column, its rows are empty there, and a warning says so. Names that differ only in case
+    are an error.
 
     **Input**: a table, or a list of DataFrames, in `payload`. **Output**: the first table's
     message, with the result.
@@ -32,7 +33,7 @@ class AppendTables(TableStep):
     spec = step_spec(
         "append tables",
         icon="merge",
-        roles=("combines inputs",),
+        roles=("combines inputs", "lists inputs"),
         tags=("append", "union", "union all", "concat", "concatenate", "bind rows"),
     )
     matches_ids: ClassVar[bool] = True

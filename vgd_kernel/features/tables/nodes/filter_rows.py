@@ -1,7 +1,9 @@
 """The filter rows node: the rows of a table that meet conditions."""
 
-from collections.abc import Iterator, Sequence
-from typing import ClassVar, Literal
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import Any, ClassVar, Literal, Self
 
 from pydantic import Field
 
@@ -14,11 +16,13 @@ from vgd_kernel.features.tables.formulas.compiler import (
 from vgd_kernel.features.tables.formulas.conditions import Condition
 from vgd_kernel.features.tables.formulas.parser import COLUMNS_HELP, parse
 from vgd_kernel.features.tables.formulas.values import Scope
+from vgd_kernel.features.tables.preview import Arrival, FieldError, Preview
 from vgd_kernel.features.tables.steps.reads import Reads
 from vgd_kernel.features.tables.steps.row_relations import ChosenRows, RowRelation
 from vgd_kernel.features.tables.steps.step import TableStep, step_spec
 from vgd_kernel.features.tables.steps.table import Table
 from vgd_kernel.model import Label, Phrase, Rows, text_field
+from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.form import hint
 
 _TESTS = {
@@ -79,7 +83,8 @@ class FilterRows(TableStep):
 
     Choose a column, a condition and a value for each **rule**. *Contains*, *starts with* and *ends
     with* are case-insensitive. Write dates as `2024-01-31`; a date matches the entire day. An empty
-    cell matches only *is empty* and negated conditions, except `not between` and `not like`.
+    cell matches only *is empty* and negated conditions, except `not between` and `not like`. An
+    unfinished rule fails the run, but one whose value is an empty field of a form is left out.
 
     For more complex conditions, write an **expression**: `price * quantity > 100 and city in
     ("Bonn", "Lyon")`. Put column names that contain spaces in backticks. See *add column* for the
@@ -143,6 +148,57 @@ class FilterRows(TableStep):
     match: Literal["all", "any"] = Field(default="all", title="Keep rows that match")
     expression: ExpressionText = text_field("", title="Expression")
 
+    @classmethod
+    def _with_variables(
+        cls, entry: Any, lookup: Callable[[str], Any], optional: Container[str] = ()
+    ) -> Any:
+        """Leave out the rules whose fields a visitor has left empty, to ask for all rows."""
+        entry = super()._with_variables(entry, lookup, optional)
+        names = optional if isinstance(optional, Iterable) else ()
+        if any(lookup(name) in (None, "", []) for name in names):
+            with suppress(NodeConfigError):  # the caller reports it
+                step = cls.parse(entry)
+                if step.mode == "rules" and any(rule.column for rule in step.rules):
+                    return {**entry, **step._finished().to_raw()}
+        return entry
+
+    def _finished(self) -> Self:
+        """Return the step without its unfinished rules. If none is left, it keeps all rows."""
+        rules = [rule for rule in self.rules if rule.is_complete]
+        if rules if self.mode == "rules" else self.expression.strip():
+            return self.model_copy(update={"rules": rules})
+        every_row = {"mode": "expression", "expression": "true", "action": "keep"}
+        return self.model_copy(update=every_row)
+
+    def _unfinished(self) -> FieldError | None:
+        if self.mode == "rules":
+            for at, rule in enumerate(self.rules):
+                if not rule.is_complete and (rule.column or rule.value or rule.values):
+                    part = "value" if rule.column else "column"
+                    field = "values" if rule.column and rule.test.endswith("in") else part
+                    return FieldError(
+                        f"Rule {at + 1} of the filter has no {part}. Complete it, or remove it.",
+                        field=f"rules.{at}.{field}",
+                    )
+            if any(rule.is_complete for rule in self.rules):
+                return None
+        elif self.expression.strip():
+            return None
+        return FieldError(
+            "The filter has no condition. Add one, or delete the step.", field=self.mode
+        )
+
+    def preview(self, arrivals: Sequence[Arrival]) -> Preview:
+        """Apply what is finished, so that the form shows the rows to choose from."""
+        if (error := self._unfinished()) is None:
+            return super().preview(arrivals)
+        preview = self._finished().preview(arrivals)
+        return replace(preview, notes=[f"{error.seen}, so a run would fail.", *preview.notes])
+
+    def is_pure(self) -> bool:
+        """Keep the canvas from running a new filter by itself, which would only fail."""
+        return self._unfinished() is None
+
     def reads(self) -> Reads:
         if self.mode == "expression":
             return Reads.of_formula(self.expression)
@@ -153,16 +209,17 @@ class FilterRows(TableStep):
         return ChosenRows(removes_rows=True, formulas=formulas)
 
     def write(self, table: Table) -> Iterator[str]:
+        if error := self._unfinished():
+            raise error
         scope = Scope(table, "expression")
         if self.mode == "rules":
-            claims = [rule.write(table, f"rules.{at}") for at, rule in enumerate(self.rules)]
+            written = (rule.write(table, f"rules.{at}") for at, rule in enumerate(self.rules))
+            claims = [claim for claim in written if claim is not None]
         else:
-            claims = [value_of(scope, parse(self.expression))] if self.expression.strip() else []
-        if filled := [condition(scope, claim) for claim in claims if claim is not None]:
-            rows = operate(scope, "and" if self.match == "all" else "or", filled)
-            rows = rows if self.action == "keep" else operate(scope, "not", [rows])
-            if self.action == "keep" and (claim := claims[0]) and claim.is_three_valued:
-                table.count_dropped(operate(scope, "null", [claim]).code, "as unknown")
-            yield f"{table}[{rows.code}]"
-        else:
-            table.warn("The filter has no complete condition, so it keeps all rows.")
+            claims = [value_of(scope, parse(self.expression))]
+        tests = [condition(scope, claim) for claim in claims]
+        rows = operate(scope, "and" if self.match == "all" else "or", tests)
+        rows = rows if self.action == "keep" else operate(scope, "not", [rows])
+        if self.action == "keep" and claims[0].is_three_valued:
+            table.count_dropped(operate(scope, "null", [claims[0]]).code, "as unknown")
+        yield f"{table}[{rows.code}]"

@@ -10,16 +10,21 @@ from pydantic import Field
 from vgd_kernel.features.tables.empty_lists import is_blank, named_table
 from vgd_kernel.features.tables.pandas_helpers.renaming import changed_names, name_by_rules
 from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.features.tables.refusal import RefusalError, Remedy
 from vgd_kernel.features.tables.steps.reads import Reads
 from vgd_kernel.features.tables.steps.row_relations import RowRelation, SameRows
 from vgd_kernel.features.tables.steps.step import ColumnNames, StepResult, TableStep, step_spec
-from vgd_kernel.features.tables.steps.table import Table, literal, quoted
+from vgd_kernel.features.tables.steps.table import MissingColumnError, Table, literal, quoted
 from vgd_kernel.model import Label, Phrase, Rows
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
 
 if TYPE_CHECKING:
     pass
+
+
+class _NothingToDropError(RefusalError, MissingColumnError):
+    """A column to remove is missing, so it may be passed on under another name."""
 
 
 class Rename(Item):
@@ -69,8 +74,8 @@ class SelectColumns(TableStep):
     *snake_case* turns `Unit Price` and `unitPrice` into `unit_price`. Two equal names are an error.
 
     **Input**: a table in `payload`. **Output**: the message with the new table. A missing column
-    raises an error that suggests similar names, or only a warning if the column was going to be
-    removed. An empty list of rows becomes an empty table with the columns to keep.
+    raises an error that suggests similar names. The **optional columns** are removed if the table
+    has them. An empty list of rows becomes an empty table with the columns to keep.
     """
 
     spec = step_spec(
@@ -78,6 +83,7 @@ class SelectColumns(TableStep):
         icon="table",
         summary=(
             Phrase("remove {columns}" + _NEW_NAMES, {"action": ["drop"]}, _RENAMES),
+            Phrase("remove {optional}" + _NEW_NAMES, {"action": ["drop"]}, _RENAMES),
             Phrase("{columns} first" + _NEW_NAMES, {"action": ["front"]}, _RENAMES),
             Phrase("{columns}" + _NEW_NAMES, rows=_RENAMES),
             Phrase("{renames}[; names: {renameAll}]", rows=_RENAMES),
@@ -115,6 +121,7 @@ class SelectColumns(TableStep):
                     "front": "are moved to the front",
                 }
             ),
+            "optional": hint(widget="columns", when={"action": ["drop"]}),
             "renames": hint(),
             "renames.column": hint(widget="column", half=True),
             "renames.to": hint(half=True),
@@ -137,6 +144,9 @@ class SelectColumns(TableStep):
 
     action: Literal["keep", "drop", "front"] = Field(default="keep", title="Selected columns")
     columns: ColumnNames = Field(default=[], title="Columns")
+    optional: ColumnNames = Field(
+        default=[], title="Optional columns", description="They are removed if the table has them."
+    )
     renames: list[Rename] = Field(default=[], title="New names")
     rename_all: list[NameRule] = Field(default=[], alias="renameAll", title="Rename all")
 
@@ -153,7 +163,7 @@ class SelectColumns(TableStep):
     def passes_on(self, column: str) -> bool:
         """Return whether a column of the input is in the result."""
         if self.action == "drop":
-            return column not in self.columns
+            return column not in (*self.columns, *self.optional)
         return self.action == "front" or not self.columns or column in self.columns
 
     def new_name(self, column: str) -> str:
@@ -164,7 +174,7 @@ class SelectColumns(TableStep):
         return Reads(())
 
     def missing_setting(self) -> tuple[str, str] | None:
-        if self.columns or self.new_names or self.name_rules:
+        if self.columns or self.optional or self.new_names or self.name_rules:
             return None
         return "columns", "Choose the columns to keep, drop, move or rename."
 
@@ -175,7 +185,9 @@ class SelectColumns(TableStep):
         """Yield the table with the chosen columns, then with their new names."""
         for at, rename in enumerate(self.renames):
             table.need([rename.column] if rename.column else [], f"renames.{at}.column")
-        if self.columns:
+        if self.action == "drop":
+            yield from self._dropped(table)
+        elif self.columns:
             yield self._chosen(table)
         names = self.new_names
         if table.frame is not None:
@@ -210,13 +222,26 @@ class SelectColumns(TableStep):
         return super().compute(*values)
 
     def _chosen(self, table: Table) -> str:
-        if self.action != "drop":
-            names = literal(table.need(self.columns, "columns"))
-            rest = f"{table}.columns.drop({names})"
-            return f"{table}[{names if self.action == 'keep' else f'{names} + list({rest})'}]"
-        frame = table.frame
-        gone = [name for name in self.columns if frame is not None and name not in frame.columns]
-        if gone:
-            table.warn(f"The table has no column {quoted(gone)} to remove.")
-        ignore = ', errors="ignore"' if gone else ""
-        return f"{table}.drop(columns={literal(self.columns)}{ignore})"
+        names = literal(table.need(self.columns, "columns"))
+        rest = f"{table}.columns.drop({names})"
+        return f"{table}[{names if self.action == 'keep' else f'{names} + list({rest})'}]"
+
+    def _dropped(self, table: Table) -> Iterator[str]:
+        required = [name for name in self.columns if name not in self.optional]
+        try:
+            table.need(required, "columns")
+        except MissingColumnError as error:
+            assert table.frame is not None, "only known tables lack columns"
+            absent = [name for name in required if name not in table.frame.columns]
+            remedy = Remedy(
+                f"Remove {quoted(absent)} only if present",
+                f"optional={literal([*self.optional, *absent])}",
+                {"optional": absent},
+            )
+            refusal = _NothingToDropError(str(error), remedy, field="columns")
+            refusal.column = error.column
+            raise refusal from None
+        if required:
+            yield f"{table}.drop(columns={literal(required)})"
+        if self.optional:
+            yield f'{table}.drop(columns={literal(self.optional)}, errors="ignore")'

@@ -147,6 +147,27 @@ def choose_cells(condition: Any, then: Any, otherwise: Any) -> Any:
     return both.take(np.arange(len(then)) + np.where(condition, 0, len(then))).set_axis(then.index)
 
 
+def other_spellings(*tables: Any) -> dict[int, dict[str, str]]:
+    """Map the names that an earlier table has only in another case to those, by table."""
+    renames: dict[int, dict[str, str]] = {}
+    spellings: dict[str, set[str]] = {}
+    for at, table in enumerate(tables):
+        own: dict[str, set[str]] = {}
+        for name in table.columns if len(table) else ():
+            own.setdefault(str(name).casefold(), set()).add(name)
+        for key, names in own.items():
+            if names.isdisjoint(spellings.setdefault(key, names)):
+                renames.setdefault(at, {})[min(names)] = min(spellings[key])
+    return renames
+
+
+def append_tables(*tables: Any) -> Any:
+    """Like `append_rows`, but refuse names that would match except for their case."""
+    for at, names in other_spellings(*tables).items():
+        raise ValueError(f"Column names differ only in case. In table {at + 1}, rename {names}.")
+    return append_rows(*tables)
+
+
 def append_rows(*tables: Any) -> Any:
     """Return tables one below the other, with their columns matched by name."""
     if len({tuple(table.dtypes.items()) for table in tables}) == 1:
@@ -176,10 +197,12 @@ def melt_columns(table: Any, id_vars: list[str], value_vars: Any = None, **names
 
 __all__ = (
     "append_rows",
+    "append_tables",
     "as_type",
     "choose_cells",
     "common_order",
     "common_type",
     "fits_floats",
     "melt_columns",
+    "other_spellings",
 )

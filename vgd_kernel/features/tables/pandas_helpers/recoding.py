@@ -5,7 +5,7 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-__all__ = ["bin_labels", "quantile_labels", "replace_cells", "whole_matches"]
+__all__ = ["bin_labels", "inner_matches", "quantile_labels", "replace_cells"]
 
 
 def replace_cells(texts: pd.Series, replacements: dict[str, str | None]) -> pd.Series:
@@ -14,10 +14,10 @@ def replace_cells(texts: pd.Series, replacements: dict[str, str | None]) -> pd.S
     return texts.mask(is_replaced, texts.map(replacements).astype(texts.dtype))
 
 
-def whole_matches(texts: Any, part: str) -> Any:
-    """Test whether each string that contains a part is only that part; the others become empty."""
+def inner_matches(texts: Any, part: str) -> Any:
+    """Test whether each string that contains a part is more than that; the others become empty."""
     has_part = texts.str.contains(part, regex=False, na=False).astype(bool)
-    return (texts == part).astype("boolean").where(has_part)
+    return (texts != part).astype("boolean").where(has_part)
 
 
 def bin_labels(numbers: Any, breaks: Any, labels: list[str], left_closed: bool) -> Any:

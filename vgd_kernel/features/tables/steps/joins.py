@@ -10,6 +10,7 @@ from vgd_kernel.features.tables.empty_lists import is_blank
 from vgd_kernel.features.tables.formulas.values import Scope
 from vgd_kernel.features.tables.pandas_helpers import functions
 from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.features.tables.refusal import SHOWN_ROWS, RefusalError, Remedy
 from vgd_kernel.features.tables.steps.columns import (
     dates,
     is_arrow_decimal,
@@ -23,6 +24,7 @@ from vgd_kernel.features.tables.steps.columns import (
 )
 from vgd_kernel.features.tables.steps.interpreter import evaluate
 from vgd_kernel.features.tables.steps.table import Table, counted, kind_of, literal, quoted
+from vgd_kernel.model.errors import BadRows
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -54,6 +56,7 @@ def appended(*tables: Table) -> Iterator[str]:
         for at, table in enumerate(tables)
         if table.frame is not None and len(table.frame)
     ]
+    _refuse_other_spellings({which: frame for which, _, frame in filled})
     names = {name for _, _, frame in filled for name in frame.columns}
     for which, _, frame in filled:
         if missing := sorted(names.difference(frame.columns)):
@@ -76,7 +79,7 @@ def appended(*tables: Table) -> Iterator[str]:
         for name in getattr(table.frame, "columns", ())
         if is_arrow_decimal(table, name)
     }
-    yield f"append_rows({', '.join(map(str, tables))})"
+    yield f"append_tables({', '.join(map(str, tables))})"
     # From here on, the first table holds the result.
     if tables[0].frame is None:
         return
@@ -85,6 +88,29 @@ def appended(*tables: Table) -> Iterator[str]:
         tables[0].warn(*type_warnings(str(label), parts, dtype))
         if label in decimals and dtype.kind == "f":
             warn_of_floats(tables[0], str(label))
+
+
+def _refuse_other_spellings(frames: Mapping[str, pd.DataFrame]) -> None:
+    """Fail on names that differ only in case. ``frames`` has the tables by their `_table_name`."""
+    tables: dict[tuple[tuple[str, str], ...], list[str]] = {}  # by the new names that they need
+    for at, renames in functions()["other_spellings"](*frames.values()).items():
+        tables.setdefault(tuple(renames.items()), []).append(list(frames)[at])
+    if not tables:
+        return
+    first, *others = (
+        Remedy(
+            f"Match the names of {' and '.join(which)}",
+            f"select_columns(renames={literal(dict(pairs))})",
+            {"renames": [{"column": old, "to": new} for old, new in pairs]},
+            insert="select columns",
+        )
+        for pairs, which in tables.items()
+    )
+    ((old, new), *_), (which, *_) = next(iter(tables.items()))
+    cause = f'The names "{new}" and "{old}" differ only in case, so both would be partly empty.'
+    rows = BadRows(frames[which].head(SHOWN_ROWS), old, len(frames[which]))
+    # The canvas finds the tables of a remedy by the column, so only one can be a button.
+    raise RefusalError(" ".join([cause, *map(str, others)]), first, field="", rows=rows)
 
 
 def _table_name(position: int) -> str:

@@ -37,7 +37,7 @@ class Reads:
         if not text.strip():
             return cls(())
         syntax = parse(text)
-        dates = (call for call in syntax.find("call") if call.value == "date")
+        dates = (call for call in syntax.find("call") if call.value in ("date", "datetime"))
         constants = (str(node.value) for call in dates for node in call.find("constant"))
         parses_now = any(re.match(CLOCK_WORD, constant) for constant in constants)
         columns = {node.value for node in syntax.find("column")}

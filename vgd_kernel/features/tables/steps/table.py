@@ -49,12 +49,14 @@ class RowTest(NamedTuple):
         code: The pandas code of a boolean column. The test holds if any row is true.
         is_of_variety: The column may have any type, and the test holds if it has more than one
             distinct value.
+        is_of_all: The test holds only if all filled rows are true, and there are some.
         is_counted: It marks rows that the step drops, which the status counts without a warning.
     """
 
     code: str
     is_of_variety: bool = False
     is_counted: bool = False
+    is_of_all: bool = False
 
 
 @dataclass(slots=True)
@@ -140,13 +142,16 @@ class Table:
         """Add warnings, each only once."""
         self.warnings += [sentence for sentence in sentences if sentence not in self.warnings]
 
-    def warn_if(self, code: str, sentence: str, *, is_of_variety: bool = False) -> None:
+    def warn_if(
+        self, code: str, sentence: str, *, is_of_variety: bool = False, is_of_all: bool = False
+    ) -> None:
         """Add a warning if a `RowTest` holds."""
-        self.conditions[RowTest(code, is_of_variety)] = sentence
+        self.conditions[RowTest(code, is_of_variety, is_of_all=is_of_all)] = sentence
         if self.frame is None:
             return
         values = evaluate(code, {self.name: self.frame})
         holds = values.nunique() > 1 if is_of_variety else values.any()
+        holds = holds and (not is_of_all or values.all())
         if holds:
             self.warn(sentence)
         if holds and not is_of_variety:

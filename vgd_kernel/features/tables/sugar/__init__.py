@@ -19,7 +19,6 @@ from vgd_kernel.features.tables.data_names import DATA_NAMES
 from vgd_kernel.features.tables.formulas.conditions import Condition
 from vgd_kernel.features.tables.formulas.parser import parse
 from vgd_kernel.features.tables.parameter_help import PARAMETER_HELP
-from vgd_kernel.features.tables.sugar.ambiguous_spellings import rank_warnings, restated
 from vgd_kernel.features.tables.sugar.formulas import (
     ADD_COLUMN,
     CONDITIONS,
@@ -134,6 +133,7 @@ _ORDER = Parameter(
     "The order of the inputs, as nodes or IDs. By default, it is their order on the canvas.",
     refers_to="nodes",
 )  # fmt: skip
+_TABLE_ORDER = replace(_ORDER, help="The order of the tables, if it is not that of gather().")
 
 
 _FIELD_TYPES = {
@@ -293,7 +293,7 @@ _METHODS = {
         example='node.unique_rows("region", keep="last")',
     ),
     "append tables": Sugar(
-        parameters=(_ORDER,), example="flow.gather(orders, table).append_tables()"
+        parameters=(_TABLE_ORDER,), example="flow.gather(orders, table).append_tables()"
     ),
     "dataframe": Sugar(positional=(), lists=("columns",)),
     "plot": Sugar(
@@ -337,8 +337,6 @@ def _sugar_of(type: str) -> Sugar:
         sugar = getattr(import_module(f"{__package__}.{module}"), name)
     return replace(
         sugar,
-        restate=restated,
-        warnings=partial(rank_warnings, type),
         tidy_rows=_tidy_rows,
         data_name=DATA_NAMES.get(type),
         help=PARAMETER_HELP.get(type, {}),

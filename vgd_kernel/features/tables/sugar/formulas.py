@@ -37,7 +37,8 @@ def read_formula(entry: Fields) -> Any:
     try:
         value = expression_of(parse(text))
         value = value if isinstance(value, Column) else col.lit(value)
-        return value if formula_of(value) == text else text
+        is_plain = formula_of(value) == text and repr(value) != repr(col.formula(text))
+        return value if is_plain else text
     except FlowError, AttributeError, LookupError, TypeError, ValueError:
         return text
 
@@ -88,10 +89,7 @@ def merge_conditions(arguments: Sequence[Any]) -> dict[str, Any]:
     if not conditions:
         return {}
     expressions = [stored_expression(_write_formula(each)["expression"]) for each in conditions]
-    merged = reduce(operator.and_, expressions)
-    written = (each if isinstance(each, Column) else col.formula(each) for each in conditions)
-    merged._code = repr(reduce(operator.and_, written))  # which tells whether a rank is directed
-    return {"expression": merged}
+    return {"expression": reduce(operator.and_, expressions)}
 
 
 def _refuse_conditions(conditions: Any) -> NoReturn:

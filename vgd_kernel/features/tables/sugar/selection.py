@@ -72,6 +72,15 @@ def _with_rule_as_rename_all(arguments: Fields) -> Fields:
     return {**others, "rename_all": renames}
 
 
+def _require_drop(arguments: Fields) -> None:
+    """Keep ``optional`` from choosing the action, which would remove the columns to keep."""
+    if arguments.get("optional") and arguments.get("action") != "drop":
+        raise NodeArgumentError(
+            'In select_columns(), optional has no effect unless action is "drop". Set that, or '
+            "remove optional."
+        )
+
+
 _RENAME_ALL = Parameter(
     "rename_all", "str | Callable[[str], str] | Mapping[str, Any] | Sequence[Any]", ("renameAll",),
     lambda rules: {"renameAll": _rows(rules)}, _read_rules,
@@ -85,6 +94,7 @@ SELECT_COLUMNS = Sugar(
         _RENAME_ALL,
     ),
     interpret=_with_rule_as_rename_all,
+    check_call=_require_drop,
     modernize=_tidy,
     example='node.select_columns("region", "units", renames={"units": "sold"})',
 )

@@ -2,10 +2,9 @@
 
 from typing import Any, get_args
 
-from vgd_kernel.features.tables.columns import Column, SortKey, formula_of
+from vgd_kernel.features.tables.columns import STATE_DIRECTION, Column, SortKey, formula_of
 from vgd_kernel.features.tables.formulas.catalog import find_function
 from vgd_kernel.features.tables.nodes.window import Window
-from vgd_kernel.features.tables.sugar.ambiguous_spellings import WINDOW_RANKS
 from vgd_kernel.features.tables.sugar.formulas import respelled, stored_expression
 from vgd_kernel.features.tables.sugar.keys import (
     keys_parameter,
@@ -15,7 +14,10 @@ from vgd_kernel.features.tables.sugar.keys import (
     write_sort_keys,
 )
 from vgd_kernel.toolkit.builder.parameters import Fields, Parameter, Sugar, plain
-from vgd_kernel.toolkit.builder.symbols import NodeArgumentError
+from vgd_kernel.toolkit.builder.symbols import NodeArgumentError, literal
+
+_RANKS = ("rank", "dense rank", "row number")
+"""The functions whose names do not say which value comes first."""
 
 
 def _write_column(value: Any) -> Fields:
@@ -58,10 +60,18 @@ def _refuse_other_functions(name: Any) -> None:
         )
 
 
+def _require_direction(arguments: Fields) -> None:
+    name, column = arguments.get("function", "rank"), arguments.get("column", "")
+    is_undirected = isinstance(column, Column) or (isinstance(column, str) and column != "")
+    if str(name).lower() in _RANKS and is_undirected and "descending" not in arguments:
+        call = f"window({literal(name)}, {literal(column)})"
+        raise NodeArgumentError(f"{call} has no direction. {STATE_DIRECTION}")
+
+
 def _stated_direction(fields: Fields) -> Fields:
-    """Make generated code name the default direction, without which it would warn."""
+    """Make generated code name the default direction, which a call has to state."""
     has_column = fields.get("column") or str(fields.get("expression", "")).strip()
-    is_rank = fields.get("function", "rank") in WINDOW_RANKS
+    is_rank = fields.get("function", "rank") in _RANKS
     return {"descending": True} if is_rank and has_column else {}
 
 
@@ -91,6 +101,7 @@ WINDOW = Sugar(
     ),
     hidden=("expression", "keyFormulas"),
     interpret=_checked,
+    check_call=_require_direction,
     modernize=_tidy,
     default_modes=_stated_direction,
     example='node.window("running sum", "revenue", by="region", order="day", to="to_date")',

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.migrations import VERSION, migrated
-from vgd_kernel.model.registry import stamped
+from vgd_kernel.model.registry import has_role, stamped
 from vgd_kernel.notebook.drawn.edits import Edit, Edits
 
 
@@ -18,7 +18,10 @@ def migrated_edits(edits: Edits, types: Mapping[str, str], versions: Mapping[str
     """
     sides = {id: (edit.code, edit.canvas) for id, edit in edits.items()}
     whole = (code or canvas or {} for code, canvas in sides.values() if None in (code, canvas))
-    nodes = {each["id"]: each for each in migrated(each for each in whole if "type" in each)}
+    typed = [each for each in whole if "type" in each]
+    nodes = {each["id"]: each for each in migrated(typed)}
+    # The code's senders are missing here, and a list of the drawn ones would put those first.
+    nodes |= {each["id"]: migrated([each])[0] for each in typed if has_role(each, "lists inputs")}
     result = {}
     for id, edit in edits.items():
         if id in nodes:

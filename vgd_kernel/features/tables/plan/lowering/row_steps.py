@@ -77,6 +77,11 @@ def warning_if(condition: RowTest, warning: str, source: Query, probe: pd.DataFr
             lambda _, table: table.select(n=values).drop_nulls().unique(),
             lambda x: [warning] if x.rows["n"].n_unique() > 1 else [],
         )
+    elif condition.is_of_all:
+        check = Check(
+            lambda _, table: table.select(n=values.sum(), others=(~values).sum()),
+            lambda x: [warning] if x.counts["n"] and not x.counts["others"] else [],
+        )
     else:
         count = values.sum()
         check = Check(lambda _, table: table.select(n=count), lambda x: [warning][: x.counts["n"]])
