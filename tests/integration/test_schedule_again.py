@@ -357,6 +357,8 @@ def test_a_job_whose_call_is_gone_is_found_and_can_be_paused_and_deleted(session
     for action, is_paused in (("Pause", True), ("Pause", True), ("Resume", False)):
         ask(flow, "copies.act", kind="job", id=ids["a"], action=action)
         assert session.jobs()[ids["a"]]["paused"] is is_paused
+    assert "Started" in ask(flow, "copies.act", kind="job", id=ids["a"], action="Run now")["text"]
+    assert len(session.client.runs(ids["a"])) == 1
     ask(flow, "copies.act", kind="job", id=ids["a"], action="Remove")
     assert list(session.ids()) == ["b"]
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.document.pins import without_pin
@@ -26,6 +26,14 @@ _LAYOUT = ("x", "y", "w", "h", VERSION)
 
 
 @dataclass(frozen=True, slots=True)
+class Reply:
+    """The text that the canvas shows after an action, with the label of a confirmation, if any."""
+
+    text: str
+    confirmation: str = ""
+
+
+@dataclass(frozen=True, slots=True)
 class Copy:
     """A job or deployment that was made from a flow.
 
@@ -38,7 +46,9 @@ class Copy:
         update: Makes it run the current flow. Blocks.
         is_stopped: An update also starts it.
         is_orphaned: The call that made it is no longer in the notebook.
-        actions: What else the canvas can do with it, by the label of its button. They block.
+        actions: What else the canvas can do with it, by the label of its button. They block,
+            and may return a `Reply`.
+        confirmations: The actions that only a `Reply` offers.
         former_name: The name under which it runs the flow, if that was renamed since.
     """
 
@@ -53,6 +63,7 @@ class Copy:
     is_orphaned: bool = False
     actions: Mapping[str, Callable[[], object]] = field(default_factory=dict)
     former_name: str = ""
+    confirmations: Mapping[str, Callable[[], object]] = field(default_factory=dict)
 
     def compared(self) -> tuple[list[Entry], list[Entry]]:
         """Return the saved and the current entries without pins or data, in the current layout."""
@@ -183,10 +194,12 @@ class Copies:
         saved, current = self._find(kind, id).compared()
         return {"saved": saved, "current": current}
 
-    def _act(self, kind: str, id: str, action: str) -> None:
-        if (work := self._find(kind, id).actions.get(action)) is not None:  # or it is done already
-            work()
+    def _act(self, kind: str, id: str, action: str) -> dict[str, str] | None:
+        copy = self._find(kind, id)
+        work = {**copy.actions, **copy.confirmations}.get(action)  # None if it is done already
+        reply = work() if work else None
         self.changed()
+        return asdict(reply) if isinstance(reply, Reply) else None
 
     def _update(self, kind: str, id: str) -> None:
         if (reruns := self._flow._reruns) and (requests := list(reruns.stale.values())):

@@ -96,7 +96,7 @@ def describe_run(client: Client, run: Json, rows: int, log_chars: int) -> Json:
     description = summarize_run(run) | {
         "error": run["error"],
         "results": with_short_tables(results, rows),
-        "files": run["files"],
+        "files": [*run["files"], *run["outside_files"]],
         "log": _short_log(log, list(results), log_chars),
     }
     # a job's results keep their shape, so its log has the labels

@@ -34,14 +34,17 @@ def run_job(
     due_time: Time = "",
     parameters: dict[str, Any] | None = None,
     wait_s: Wait = _WAIT_S,
+    append_again: bool = False,
 ) -> Any:
     """Run a job once, for now or for a due time, and return the run. Its followers run afterward.
 
-    A new run for a past time appends its rows again, and may overwrite newer results.
+    It is refused for a day for which the job has appended. Set append_again only if the user agrees
+    to add those rows twice. A run for a past time may overwrite newer results.
     """
     id = client.find_job(job)["id"]
-    warnings = client.retry_warnings(id, due_time=due_time)
-    return _awaited(client, client.run_job(id, parameters, due_time=due_time), warnings, wait_s)
+    warnings = client.retry_warnings(id, due_time=due_time) if due_time else []
+    started = client.run_job(id, parameters, due_time=due_time, append_again=append_again)
+    return _awaited(client, started, warnings, wait_s)
 
 
 def retry_run(
@@ -89,14 +92,18 @@ def backfill_job(
     rerun: bool = False,
     dry_run: bool = False,
     wait_s: Wait = _WAIT_S,
+    append_again: bool = False,
 ) -> Any:
     """Run a job for each of its scheduled times in a past range, including both ends.
 
     Times that have succeeded are skipped, unless rerun is true. The jobs that follow it run too;
     "missed" says which of them did not run for a day, and why. dry_run only returns the plan.
+    append_again is as in run_job.
     """
     id = client.find_job(job)["id"]
-    answer = client.backfill(id, start, end, rerun=rerun, dry_run=dry_run)
+    answer = client.backfill(
+        id, start, end, rerun=rerun, dry_run=dry_run, append_again=append_again
+    )
     status, deadline = answer["backfill"], time.monotonic() + wait_s
     while status and status["state"] == "running" and time.monotonic() < deadline:
         time.sleep(POLL_S)

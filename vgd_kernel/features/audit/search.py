@@ -118,7 +118,7 @@ _NAMED_BY_PATH = frozenset({"file", "flow", "limit"})
 _ACTIONS = {
     "abort": "rollout aborted", "acknowledge": "acknowledged", "apply": "applied",
     "approval": "approved", "backfills": "backfill requested",
-    "cancel": "run cancelled", "drain": "drained", "finish": "rollout finished",
+    "cancel": "run cancelled", "drain": "drained", "hold": "held", "finish": "rollout finished",
     "messages": "sent a message", "pause": "paused", "preview": "previewed",
     "promotion": "promoted", "questions": "asked", "resume": "resumed", "retry": "retried",
     "rollback": "rolled back", "forget": "device removed", "restart": "restarted",

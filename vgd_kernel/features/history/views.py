@@ -164,6 +164,8 @@ def _finding_changes(before: list[Json] | None, after: list[Json] | None) -> lis
     >>> lost["text"] = "400 rows have no match."
     >>> _finding_changes([lost | {"count": 3}], [lost])
     ['400 rows have no match (before: 3)']
+    >>> _finding_changes([lost | {"text": "Adds 21 rows."}], [lost | {"text": "Adds 61 rows."}])
+    ['Adds 61 rows (before: Adds 21 rows)']
     >>> _finding_changes([lost], [])
     ['no longer: 400 rows have no match']
     """
@@ -178,6 +180,8 @@ def _finding_changes(before: list[Json] | None, after: list[Json] | None) -> lis
             changes.append(f"no longer: {text}")
         elif finding["count"] != count:
             changes.append(f"{text} (before: {count:,})")
+        elif key in old and finding["text"] != old[key]["text"]:  # it has further counts
+            changes.append(f"{text} (before: {old[key]['text'].removesuffix('.')})")
     return changes
 
 

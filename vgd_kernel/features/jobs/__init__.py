@@ -14,6 +14,7 @@ folder, with the executed copy, the log and the results.
 - `decisions`: pure rules for overlapping runs, missed due times and **retries** (``next_try_s``).
 - `approvals`: the revision that runs where editors may not schedule. `extension` reports saves.
 - `run_queue`: queued runs. `execution`: starts them, records their outcome, and queues retries.
+- `repeats`: keeps a job from appending a day's rows twice. `cli.draining`: a planned restart.
 - `launcher`: passes one run to `running`, which uses papermill or the engine, here or on a worker.
 - `kernel_launcher`: confines the kernel of a notebook that a sandboxed flow runs.
 - Notifications: `notifier` chooses and writes them, `delivery` sends them.
@@ -35,6 +36,7 @@ FEATURE = Feature(
     exports=(
         "apprise_urls",
         "approvals",
+        "cli.draining",
         "cli.progress",
         "client",
         "decisions",

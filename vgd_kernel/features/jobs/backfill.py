@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
+from vgd_kernel.features.jobs.errors import RepeatedAppendError
 from vgd_kernel.features.jobs.execution import Execution
 from vgd_kernel.features.jobs.following import RunDays
 from vgd_kernel.features.jobs.missed_days import missed_days
@@ -22,6 +23,7 @@ from vgd_kernel.features.jobs.model import (
     TimeTrigger,
     UnknownJobError,
 )
+from vgd_kernel.features.jobs.repeats import HOW_TO_CONFIRM
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.features.jobs.timetable import due_between, due_text, read_time
 from vgd_kernel.features.jobs.validation import JobValidator
@@ -118,15 +120,21 @@ class Backfills:
         end: str = "",
         *,
         rerun: bool = False,
+        append_again: bool = False,
         dry_run: bool = False,
         cause: str = "backfill",
     ) -> dict[str, Any]:
         """Queue the runs of a range; see `plan` for the arguments and errors.
 
+        Without ``append_again``, the action is ``appended`` for a time whose rows would be doubled.
+
         Returns:
             ``times`` as `plan` gives them, ``warnings``, and the `status` as ``backfill``, which
             is None for a dry run and when no time needs a run. ``missed`` has the following jobs
             that have not run and will not run for a day of the range, if there are any.
+
+        Raises:
+            RepeatedAppendError: ``rerun`` asks for such a time.
         """
         async with self._starting:
             now, id = self._clock(), secrets.token_hex(8)
@@ -137,10 +145,25 @@ class Backfills:
                 JobRun(
                     id=secrets.token_hex(8), job=job.id, scheduled=now, cause=cause, backfill=id,
                     due_time=each["due_time"], parameters=dict(job.parameters),
+                    append_again=append_again,
                 )
                 for each in times
-                if each["action"] == "run" and not dry_run
+                if each["action"] == "run"
             ]  # fmt: skip
+            repeats = [] if append_again else await asyncio.to_thread(self._repeats, job, runs)
+            if repeats:
+                others = f" and {len(repeats) - 1} more" if repeats[1:] else ""
+                text = (
+                    f"Job {job.name} has already appended for {repeats[0]}{others}, so the "
+                    f"backfill would add those rows twice. {HOW_TO_CONFIRM}"
+                )
+                if rerun and not dry_run:
+                    raise RepeatedAppendError(text)
+                warnings.append(text)
+                times = [
+                    x | {"action": "appended"} if x["due_time"] in repeats else x for x in times
+                ]
+            runs = [run for run in runs if not dry_run and run.due_time not in repeats]
             days = await asyncio.to_thread(RunDays.of, self._store)
             due_times = [each["due_time"] for each in times]
             planned = [each["due_time"] for each in times if each["action"] == "run"]
@@ -150,6 +173,9 @@ class Backfills:
                 self._execution.add(job, runs)
         answer = {"times": times, "warnings": warnings, "backfill": status(runs) if runs else None}
         return answer | ({"missed": missed} if missed else {})
+
+    def _repeats(self, job: Job, runs: Sequence[JobRun]) -> list[str]:
+        return [run.due_time for run in runs if self._execution.repeats.earlier(job, run)]
 
     async def of(self, job: Job) -> list[dict[str, Any]]:
         """Return the `status` of each backfill in a job's run history, newest first.

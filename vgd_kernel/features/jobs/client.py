@@ -130,6 +130,7 @@ class JobCalls(BaseClient):
         within: str = "",
         traceparent: str = "",
         due_time: str = "",
+        append_again: bool = False,
     ) -> Json:
         """Run a job once, now, and return the run.
 
@@ -140,17 +141,18 @@ class JobCalls(BaseClient):
             within: The ID of the parent run, if it waits for this one.
             traceparent: The trace that the run belongs to (W3C Trace Context).
             due_time: The logical date or time of the run, in ISO format. Defaults to now.
+            append_again: Run even if the job has already appended rows for that day.
         """
-        body = {"parameters": dict(parameters or {}), "resume": resume, "within": within}
+        body: Json = {"parameters": dict(parameters or {}), "resume": resume, "within": within}
         if due_time:
             body["due_time"] = due_time
+        if append_again:
+            body["append_again"] = True
         headers = {"traceparent": traceparent} if traceparent else {}
         return self._call("POST", url_path("jobs", id, "runs"), json=body, headers=headers)
 
     def retry_warnings(self, job: str, *, run: str = "", due_time: str = "") -> list[str]:
-        """Return a warning if retrying a run or a due time may overwrite a newer run's files."""
-        if not run and not due_time:
-            return []
+        """Return the warnings to show before repeating a run or a due time, or else running now."""
         query = {"run": run, "due_time": due_time}
         try:
             answer = self._call("GET", url_path("jobs", job, "retry-check"), params=query)
@@ -162,10 +164,18 @@ class JobCalls(BaseClient):
         return list(answer["warnings"])
 
     def backfill(
-        self, id: str, start: str, end: str = "", *, rerun: bool = False, dry_run: bool = False
+        self,
+        id: str,
+        start: str,
+        end: str = "",
+        *,
+        rerun: bool = False,
+        dry_run: bool = False,
+        append_again: bool = False,
     ) -> Json:
         """Run a job for each due time of a past range; return ``{times, warnings, backfill}``."""
         body = {"start": start, "end": end, "rerun": rerun, "dry_run": dry_run}
+        body |= {"append_again": True} if append_again else {}
         return self._call("POST", url_path("jobs", id, "backfills"), json=body)
 
     def backfills(self, id: str) -> list[Json]:

@@ -101,12 +101,12 @@ def new_run(
         limits: See `Limits`.
         cause: Why it runs.
         value: The event's value, for the parameter that the trigger names.
-        after: The upstream run, whose due time and backfill it shares.
+        after: The upstream run, whose due time, backfill and confirmation it shares.
         refusal: Why the event cannot be accepted, if it cannot.
     """
-    due = {"due_time": due_text(job, scheduled)}
+    due: dict[str, Any] = {"due_time": due_text(job, scheduled)}
     if after is not None:
-        due = after.model_dump(include={"due_time", "due_parameter", "backfill"})
+        due = after.model_dump(include={"due_time", "due_parameter", "backfill", "append_again"})
     reason = refusal or ("" if due.get("backfill") else _refusal(job, busy, limits))
     if reason:
         return _skipped_run(job, scheduled, reason, id).model_copy(update=due)
@@ -166,6 +166,12 @@ def next_try_s(job: Job, run: JobRun) -> float | None:
         return None
     retries = job.retries
     return backoff_s(run.attempt - 1, retries.delay_s, retries.most_s, factor=retries.factor)
+
+
+def fills_failed_runs(run: JobRun) -> bool:
+    """Return whether a run is for a given due time, and so completes the failed runs for that."""
+    is_new = not (run.resumes or run.retry_of or run.within)
+    return bool(run.backfill) or (is_new and abs(run.scheduled - run.due_s) >= 1)
 
 
 def overwrite_warning(retried: JobRun, runs: Iterable[JobRun]) -> str:

@@ -8,13 +8,20 @@ from functools import partial
 from typing import Any, Protocol, TypeVar
 
 from vgd_kernel.features.jobs.datasets.revisions import revision_of
-from vgd_kernel.features.jobs.decisions import Limits, follows, new_run, next_try_s
+from vgd_kernel.features.jobs.decisions import (
+    Limits,
+    fills_failed_runs,
+    follows,
+    new_run,
+    next_try_s,
+)
 from vgd_kernel.features.jobs.follow_up import completed_days, day_update
 from vgd_kernel.features.jobs.histories import trim_histories
 from vgd_kernel.features.jobs.launcher import RunLauncher, reason_of
-from vgd_kernel.features.jobs.model import Job, JobRun, Progress, RunState
+from vgd_kernel.features.jobs.model import ALREADY_APPENDED, Job, JobRun, Progress, RunState
 from vgd_kernel.features.jobs.notifier import Notifier, notices
 from vgd_kernel.features.jobs.outside_values import message_refusal
+from vgd_kernel.features.jobs.repeats import RepeatGuard
 from vgd_kernel.features.jobs.run_queue import QueuedRun, RunQueue
 from vgd_kernel.features.jobs.running.parameters import failure_of
 from vgd_kernel.features.jobs.store.datasets import RunDatasets
@@ -63,6 +70,7 @@ class Execution:
         line: The queue of runs.
         changed: Set when the queue has changed.
         refusal: Returns why a job may not run now, or None.
+        repeats: Finds the runs that would append rows twice.
         review: Adds warnings to a run whose end is about to be stored.
     """
 
@@ -94,10 +102,12 @@ class Execution:
         self._explained: list[str] = []
         self.refusal: Callable[[Job], str | None] = lambda job: None
         self.review: Callable[[JobRun], Awaitable[JobRun]] | None = None
+        self.repeats = RepeatGuard(store, launcher, clock)
         self.line = RunQueue(at_once)
         self.changed = asyncio.Event()
         self._tasks: dict[str, asyncio.Task[None]] = {}
         self._active: dict[str, asyncio.Task[dict[str, Any]]] = {}
+        self._begun: dict[str, JobRun] = {}
         self._cancelled: dict[str, str] = {}
         self._ends: dict[str, asyncio.Event] = {}
         self._closing = asyncio.Event()
@@ -110,7 +120,12 @@ class Execution:
         jobs = {row.job.id: row.job for row in await asyncio.to_thread(self._store[JobTable].all)}
         unfinished = await asyncio.to_thread(self._store[RunTable].unfinished)
         # runs that fail come last: they may start other jobs, whose own runs must be queued by then
-        unfinished.sort(key=lambda each: bool(_reason_not_to_repeat(jobs[each[0].job], each[0])))
+        failing = {
+            run.id
+            for run, _ in unfinished
+            if run.state == "running" and await self.reason_not_to_repeat(jobs[run.job], run)
+        }
+        unfinished.sort(key=lambda each: each[0].id in failing)
         for run, ready in unfinished:
             job, was_running = jobs[run.job], run.state == "running"
             again = await self._interrupted(job, run, wait_s) if was_running else ready
@@ -149,6 +164,11 @@ class Execution:
         if bounds != (self.line.at_once, self.line.job_limits):
             self.line.at_once, self.line.job_limits = bounds
             self.start_ready()
+
+    def hold(self, seconds: float) -> None:
+        """Start no runs for a while, except those that active runs wait for."""
+        self.line.held_until = self._clock() + seconds
+        self.changed.set()
 
     def explain_waits(self, reason: Callable[[str], str]) -> None:
         """Show ``reason(job name)`` as the progress of each queued run."""
@@ -218,6 +238,7 @@ class Execution:
             logger.exception("Run %s of job %s failed unexpectedly", waiting.run, waiting.job)
         finally:
             del self._tasks[waiting.run]
+            self._begun.pop(waiting.run, None)
             self._cancelled.pop(waiting.run, None)
             self.line.ended(waiting.job, is_backfill=waiting.is_backfill)
             if again is not None and job is not None and run is not None:
@@ -233,12 +254,22 @@ class Execution:
         if refused:
             await self._ended(run, "failed", error=refused, error_type="Run refused")
             return None
+        running = [each for each in self._begun.values() if each.job == job.id]
+        self._begun[run.id] = run
+        if run.started is None and (
+            earlier := await asyncio.to_thread(self.repeats.earlier, job, run, running)
+        ):
+            if not (run.append_again or run.refresh):  # a refresh has asked about its appends
+                error = await asyncio.to_thread(self.repeats.refusal, job, run, earlier)
+                await self._ended(run, "failed", error=error, error_type=ALREADY_APPENDED)
+                return None
+            datasets = tuple(dict.fromkeys(each.dataset for each in earlier))
+            run = run.model_copy(update={"appended_before": datasets})
         # a retry of a flow resumes where the previous attempt failed
         resumes = run.id if run.folder else run.resumes
         folder = run.folder or self._launcher.new_folder(job)
         fills: list[str] = []
-        is_new = not (run.resumes or run.retry_of or run.within)
-        if run.backfill or (is_new and abs(run.scheduled - run.due_s) >= 1):
+        if fills_failed_runs(run):
             fills = await asyncio.to_thread(self._store[RunTable].failed_for, job, run)
         try:
             run = await asyncio.to_thread(self._launcher.with_due_time, job, run)
@@ -268,11 +299,16 @@ class Execution:
                 return await self._interrupted(job, run)  # written only if it leads again
             reason = self._cancelled.get(run.id, "The run was canceled.")
             left = await asyncio.to_thread(self._launcher.leftovers, job, run)
+            await self.write(partial(self.repeats.record, job, run))
             await self._ended(run, "cancelled", error=reason, **left)
         elif (error := task.exception()) is not None:
             return await self._failed(job, _with_failure(run, error), reason_of(job, error))
         else:
-            await self._ended(run, "succeeded", **task.result())
+            facts = task.result()
+            if await self.write(partial(self.repeats.record, job, run)):
+                warn = partial(self.repeats.upcoming_warning, job, run, has_appended=True)
+                facts["warning"] = f"{facts['warning']} {await asyncio.to_thread(warn)}".strip()
+            await self._ended(run, "succeeded", **facts)
         return None
 
     async def _call(
@@ -303,7 +339,12 @@ class Execution:
     async def _failed(self, job: Job, run: JobRun, error: str) -> float | None:
         """Store a failed attempt; return the time of the retry, if any."""
         run = run.model_copy(update=await asyncio.to_thread(self._launcher.leftovers, job, run))
+        await self.write(partial(self.repeats.record, job, run))
         wait_s = next_try_s(job, run)
+        if wait_s is not None and (
+            reason := await asyncio.to_thread(self.repeats.reason_not_to_repeat, run)
+        ):
+            wait_s, error = None, f"{error}\nThe run was not retried. {reason}"
         if wait_s is None:
             await self._ended(run, "failed", error=error)
             return None
@@ -314,7 +355,8 @@ class Execution:
 
     async def _interrupted(self, job: Job, run: JobRun, wait_s: float = 0.0) -> float | None:
         """Requeue or fail a run that a stopped server interrupted; return its next start time."""
-        reason = _reason_not_to_repeat(job, run)
+        await self.write(partial(self.repeats.record, job, run))
+        reason = await self.reason_not_to_repeat(job, run)
         if reason:  # the run's error gives the cause
             note = f"The interrupted attempt {run.attempt} was not repeated. {reason}"
         else:
@@ -334,6 +376,14 @@ class Execution:
         )
         return ready
 
+    async def reason_not_to_repeat(self, job: Job, run: JobRun) -> str:
+        """Return why a run must fail if its server stops while it is running; else empty."""
+        if job.on_interrupt == "fail":
+            return "The job is unsafe to repeat. Check what the run did before you run it again."
+        if run.attempt > job.retries.times + MAX_RESTARTS:
+            return "No attempts are left. Check whether the run itself stops the server."
+        return await asyncio.to_thread(self.repeats.reason_not_to_repeat, run)
+
     async def _ended(self, run: JobRun, state: RunState, **facts: Any) -> None:
         unmasked = facts.pop("unmasked", {})
         watermarks = facts.pop("watermarks", None)
@@ -344,6 +394,7 @@ class Execution:
         if row is not None:
             job = row.job
             datasets = await self._datasets(run)
+            run = await asyncio.to_thread(self._launcher.with_outside_files, run, datasets.accesses)
             async with self._ending:
                 after = await asyncio.to_thread(self._store[JobTable].after, job.id)
                 revealed = run.model_copy(update={"results": run.results | unmasked})
@@ -383,7 +434,7 @@ class Execution:
             if queued is None:
                 following.append((day.job, new))
                 continue
-            changes = new.model_dump(include={"due_time", "due_parameter", "after"})
+            changes = new.model_dump(include={"due_time", "due_parameter", "after", "append_again"})
             if new.state == "queued":  # a run that was skipped as overlapping has no parameters
                 changes["parameters"] = new.parameters
             absorbing.append(queued.model_copy(update=changes))
@@ -439,14 +490,3 @@ def _with_failure(run: JobRun, error: BaseException) -> JobRun:
     return run.model_copy(
         update={"failed_step": failure["step"], "error_type": failure["original_type"]}
     )
-
-
-def _reason_not_to_repeat(job: Job, run: JobRun) -> str:
-    """Return why a run that was running when its server stopped must fail; else empty."""
-    if run.state != "running":
-        return ""
-    if job.on_interrupt == "fail":
-        return "The job is unsafe to repeat. Check what the run did before you run it again."
-    if run.attempt > job.retries.times + MAX_RESTARTS:
-        return "No attempts are left. Check whether the run itself stops the server."
-    return ""

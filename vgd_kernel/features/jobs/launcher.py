@@ -46,6 +46,7 @@ from vgd_kernel.model.document.tab_parameters import secret_parameters
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.parameters import Parameter
 from vgd_kernel.model.services import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
+from vgd_kernel.toolkit.runtime.datasets import DatasetAccess
 from vgd_kernel.toolkit.security.recognition import is_secret_name
 from vgd_kernel.toolkit.values.serialize import to_unredacted
 
@@ -243,6 +244,14 @@ class RunLauncher:
             "results": results,
             "warning": warning_of(folder),
         }
+
+    def with_outside_files(self, run: JobRun, accesses: Iterable[DatasetAccess]) -> JobRun:
+        """Return a run with the files that it wrote outside its folder, and has not deleted."""
+        writes = (x for x in accesses if x.action == "write" and x.dataset.kind == "file")
+        paths = sorted({Path(file.path) for each in writes for file in each.files})
+        folder = self.root / run.folder
+        names = [self._relative(x) for x in paths if x.is_file() and not x.is_relative_to(folder)]
+        return run.model_copy(update={"outside_files": tuple(names)})
 
     def log(self, run: JobRun, after: int) -> tuple[str, int]:
         """Return a run's log from the byte offset ``after``, and the next offset."""

@@ -36,6 +36,7 @@ BACKFILL_ACTIONS = {
     "run": "run",
     "succeeded": "skip: already succeeded",
     "pending": "skip: already queued or running",
+    "appended": "skip: already appended",
 }
 """The actions of a backfill for a due time, with their labels."""
 
@@ -333,6 +334,8 @@ class JobRun(_Part):
         backfill: Id of its backfill, if any.
         after: IDs of the runs of several jobs that have triggered it, if any.
         refresh: ID of the refresh of stale datasets that it belongs to, if any.
+        append_again: The user has confirmed that it may repeat the appends of an earlier run.
+        appended_before: The datasets to which an earlier run has appended for the same day.
         started: When its last attempt started; None until then.
         finished: When it ended; None until then.
         parameters: The values for the target.
@@ -343,7 +346,8 @@ class JobRun(_Part):
         within: Id of the run that started it and waits for it, if any.
         folder: Path of its folder below the server's root; empty until it starts.
         output: Path of the executed copy below the server's root, if any.
-        files: Paths of the other files that it wrote.
+        files: Paths of the other files in its folder.
+        outside_files: Paths of the files that its steps or recorded code wrote elsewhere.
         results: Values that it recorded.
         error: Why it failed or was skipped; while it waits, the previous attempt's error.
         failed_step: The name of the node or the cell with that error, if it is known.
@@ -365,6 +369,7 @@ class JobRun(_Part):
     backfill: str = ""
     after: tuple[str, ...] = ()
     refresh: str = ""
+    append_again: bool = False
     appended_before: tuple[str, ...] = ()
     started: float | None = None
     finished: float | None = None
@@ -378,6 +383,7 @@ class JobRun(_Part):
     folder: str = ""
     output: str = ""
     files: tuple[str, ...] = ()
+    outside_files: tuple[str, ...] = ()
     results: dict[str, Any] = Field(default_factory=dict)
     error: str = ""
     failed_step: str = ""

@@ -419,6 +419,7 @@ paths:
                 start: {type: string, description: "ISO date or time; in the job's zone unless it has an offset."}
                 end: {type: string, description: "The inclusive end, in the same format. A date includes the entire day. Defaults to now."}
                 rerun: {type: boolean, description: Also rerun times that already succeeded.}
+                append_again: {type: boolean, description: Run even for a day for which the job has already appended rows.}
                 dry_run: {type: boolean, description: Only show what would run.}
       responses:
         "200":
@@ -434,6 +435,7 @@ paths:
         "400": {$ref: "#/components/responses/Refused"}
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
+        "409": {$ref: "#/components/responses/Refused"}
   /jobs/{id}/backfills/{backfill}/cancel:
     parameters:
       - {$ref: "#/components/parameters/id"}
@@ -454,7 +456,7 @@ paths:
     parameters:
       - {$ref: "#/components/parameters/id"}
     get:
-      summary: Check whether a manual retry may overwrite the files of a newer run.
+      summary: Check whether a manual retry may overwrite a newer run's files, or a run now would block a scheduled one.
       operationId: checkRetry
       x-permission: jobs:read
       parameters:
@@ -501,11 +503,13 @@ paths:
                 repeat: {type: string, description: The ID of a run whose parameters are used instead of the job's.}
                 within: {type: string, description: The ID of the parent run that waits for this one.}
                 due_time: {type: string, description: "The logical date or time of the run, in ISO format. Defaults to now."}
+                append_again: {type: boolean, description: Run even for a day for which the job has already appended rows.}
       responses:
         "202": {$ref: "#/components/responses/JobRun"}
         "400": {$ref: "#/components/responses/Refused"}
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
+        "409": {$ref: "#/components/responses/Refused"}
   /jobs/{id}/runs/{run}:
     parameters:
       - {$ref: "#/components/parameters/id"}
@@ -638,6 +642,34 @@ paths:
         - {name: to, in: query, schema: {type: number, minimum: 0}, description: "Seconds since the epoch; not included."}
       responses:
         "200": {$ref: "#/components/responses/JobRuns"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+  /runs/hold:
+    post:
+      summary: Start no runs for a while, before a planned restart.
+      operationId: holdRuns
+      x-permission: jobs:change
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [seconds]
+              additionalProperties: false
+              properties:
+                seconds: {type: number, minimum: 0, maximum: 86400, description: "0 ends an earlier hold, as a restart does."}
+      responses:
+        "200":
+          description: The queue is held.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [unrepeatable]
+                additionalProperties: false
+                properties:
+                  unrepeatable: {type: object, additionalProperties: {type: string}, description: "Why an active run would fail instead of being repeated, by its ID."}
         "400": {$ref: "#/components/responses/Refused"}
         "403": {$ref: "#/components/responses/Refused"}
   /runs/days:
@@ -952,6 +984,14 @@ components:
           type: array
           description: The upstream jobs that it waits for, for the newest 10 days. Omitted if there are none.
           items: {$ref: "#/components/schemas/JobDay"}
+        headline:
+          type: object
+          description: Its state, if the last run does not tell that, as in a backfill. Omitted otherwise.
+          required: [state, text]
+          additionalProperties: false
+          properties:
+            state: {enum: [queued, running, succeeded, failed, cancelled, skipped]}
+            text: {type: string, description: The backfill's runs by state; may be empty.}
         next_run: {type: [number, "null"], description: Seconds since the epoch.}
         watches: {type: string, description: "After a change, the absolute pattern of a file trigger."}
         warnings: &warnings
@@ -999,7 +1039,7 @@ components:
             required: [due_time, action]
             properties:
               due_time: {type: string}
-              action: {enum: [run, succeeded, pending], description: "Either run, or the reason that the time is skipped."}
+              action: {enum: [run, succeeded, pending, appended], description: "Either run, or the reason that the time is skipped."}
         warnings: {type: array, items: {type: string}}
         missed: *missed
         backfill:
@@ -1026,14 +1066,16 @@ components:
         revision: {type: string, description: A digest of its job's steps when it started.}
         resumes: {type: string, description: The ID of the run that it resumes.}
         refresh: {type: string, description: "The ID of the refresh that it belongs to, if any."}
-        appended_before: {type: array, items: {type: string}}
+        append_again: {type: boolean, description: It may repeat the appends of an earlier run.}
+        appended_before: {type: array, items: {type: string}, description: The datasets to which an earlier run has appended for the same day.}
         retry_of: {type: string, description: The ID of the run that it retries from the failed node.}
         note: {type: string, description: "In the response to a retry: what the retry does."}
         within: {type: string, description: The ID of the parent run that waits for it.}
         traceparent: {type: string, description: The trace context of the request that started it. Available to its notebook as TRACEPARENT.}
         folder: {type: string, description: Path of the run's own folder.}
         output: {type: string, description: The path of the executed notebook.}
-        files: {type: array, items: {type: string}}
+        files: {type: array, items: {type: string}, description: The other files in its folder.}
+        outside_files: {type: array, items: {type: string}, description: The files that its steps or recorded code wrote elsewhere.}
         results: {type: object}
         warnings: *warnings
         error: {type: string}

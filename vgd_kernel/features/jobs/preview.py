@@ -37,6 +37,8 @@ MAX_UPCOMING = 5000
 
 DAY_S = 86_400.0
 
+_BY_URGENCY = ("running", "queued", "failed", "cancelled", "skipped")
+
 
 @dataclass(frozen=True, slots=True)
 class Preview:
@@ -157,6 +159,25 @@ def count_coming(jobs: Iterable[Job], begin: float, end: float) -> int:
     return count
 
 
+def headlines(table: RunTable, last: Mapping[str, JobRun]) -> dict[str, dict[str, str]]:
+    """Return the ``state`` and a ``text`` of each job whose ``last`` run does not tell its state.
+
+    The last run is the one that was requested last, so it is only one of a backfill's days.
+    """
+    active = [each for each in table.active_backfills() if each[0] in last]
+    running = {job for job, _, is_running in active if is_running}
+    lines = {
+        job: {"state": "running", "text": ""} for job in running if last[job].state != "running"
+    }
+    backfills = {job: run.backfill for job, run in last.items() if run.backfill}
+    for job, backfill in (backfills | {job: id for job, id, _ in active if id}).items():
+        counts = table.backfill_counts(job, backfill)
+        state = next((each for each in _BY_URGENCY if each in counts), last[job].state)
+        text = ", ".join(f"{count} {each}" for each, count in counts.items())
+        lines[job] = {"state": "running" if job in running else state, "text": f"Backfill: {text}"}
+    return lines
+
+
 def describe(
     row: DueJob,
     last: JobRun | None,
@@ -164,6 +185,7 @@ def describe(
     unapproved: Iterable[str] = (),
     watermarks: list[dict[str, str]] | None = None,
     waits: Sequence[Wait] = (),
+    headline: Mapping[str, str] | None = None,
 ) -> dict[str, Any]:
     """Return a job as JSON, with its next due time, its last run, and why it cannot run."""
     return {
@@ -173,6 +195,7 @@ def describe(
         **({"unapproved": list(unapproved)} if unapproved else {}),
         **({"watermarks": watermarks} if watermarks else {}),
         **({"waiting": [wait.to_json() for wait in waits]} if waits else {}),
+        **({"headline": headline} if headline else {}),
         "next_run": row.due,
         "last_run": None if last is None else last.model_dump(mode="json"),
     }

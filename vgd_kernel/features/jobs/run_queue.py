@@ -41,11 +41,13 @@ class RunQueue:
     Attributes:
         at_once: The overall concurrency limit.
         job_limits: Reduced limits for some jobs, by id.
+        held_until: Until this time, the queue behaves as if the overall limit were reached.
     """
 
     def __init__(self, at_once: int) -> None:
         self.at_once = at_once
         self.job_limits: Mapping[str, int] = {}
+        self.held_until: float | None = None
         self._waiting: dict[str, QueuedRun] = {}
         self._later: list[tuple[float, int, QueuedRun]] = []
         self._sequence = 0
@@ -90,7 +92,9 @@ class RunQueue:
             _, _, waiting = heapq.heappop(self._later)
             self._enter(waiting)
         self._admit()
-        full = self._running.total() >= self.at_once
+        if self.held_until is not None and self.held_until <= now:
+            self.held_until = None
+        full = self._running.total() >= self.at_once or self.held_until is not None
         for waiting in self._waiting.values():
             if (full and not self._is_awaited(waiting)) or self._blocking_retry(waiting):
                 continue
@@ -156,7 +160,8 @@ class RunQueue:
 
     def next_ready(self) -> float | None:
         """Return the earliest start time of the delayed runs, if any."""
-        return self._later[0][0] if self._later else None
+        times = [self.held_until, self._later[0][0] if self._later else None]
+        return min((each for each in times if each is not None), default=None)
 
     def clock_set_back(self, seconds: float) -> None:
         """Shift the start times so that the remaining delays are unchanged."""

@@ -17,6 +17,7 @@ from vgd_kernel.features.jobs.datasets.refreshes import Refreshes
 from vgd_kernel.features.jobs.decisions import Limits, overwrite_warning
 from vgd_kernel.features.jobs.delivery import SendToFlow
 from vgd_kernel.features.jobs.due_times import DueTimes
+from vgd_kernel.features.jobs.errors import RepeatedAppendError
 from vgd_kernel.features.jobs.execution import Execution, Leadership
 from vgd_kernel.features.jobs.file_trigger import FileTriggers, scan_files
 from vgd_kernel.features.jobs.following import RunDays
@@ -35,7 +36,7 @@ from vgd_kernel.features.jobs.model import (
 )
 from vgd_kernel.features.jobs.notifier import Notifier
 from vgd_kernel.features.jobs.parents import with_checked_parents
-from vgd_kernel.features.jobs.preview import Calendar, Preview, describe, preview
+from vgd_kernel.features.jobs.preview import Calendar, Preview, describe, headlines, preview
 from vgd_kernel.features.jobs.running import JobRunner
 from vgd_kernel.features.jobs.running.parameters import date_format
 from vgd_kernel.features.jobs.running.targets import kind_of
@@ -286,7 +287,12 @@ class Schedule:
         waits = []
         if isinstance(row.job.trigger, JobsTrigger):
             waits = await asyncio.to_thread(lambda: RunDays.of(self._store).waits(row.job))
-        return describe(row, last, problem, unapproved.get(id, ()), watermarks.get(id), waits)
+        lines = await asyncio.to_thread(
+            headlines, self._store[RunTable], {id: last} if last else {}
+        )
+        return describe(
+            row, last, problem, unapproved.get(id, ()), watermarks.get(id), waits, lines.get(id)
+        )
 
     async def describe_all(self) -> str:
         """Return all jobs as the text of a JSON array, oldest first.
@@ -307,6 +313,7 @@ class Schedule:
         problems = {target: check(target) for target in {row.job.target for row in rows}}
         watermarks = self._store[WatermarkTable].shown()
         days = RunDays({row.job.id: row.job for row in rows}, self._store[DayTable].marks)
+        lines = headlines(self._store[RunTable], last)
         text = json.dumps(
             [
                 describe(
@@ -316,6 +323,7 @@ class Schedule:
                     unapproved.get(r.job.id, ()),
                     watermarks.get(r.job.id),
                     days.waits(r.job),
+                    lines.get(r.job.id),
                 )
                 for r in rows
             ]
@@ -341,6 +349,7 @@ class Schedule:
         traceparent: str = "",
         due_time: str = "",
         repeats: str = "",
+        append_again: bool = False,
     ) -> JobRun:
         """Queue one run of a job, and return it.
 
@@ -354,8 +363,10 @@ class Schedule:
             due_time: ISO date or time that the run is for. When empty, it is that of the run in
                 ``resumes`` or ``within``, else the value of the due time's parameter, else now.
             repeats: Id of an earlier run, whose parameters are used instead of the job's.
+            append_again: Run even if the job has appended for that day; see `repeats`.
 
         Raises:
+            RepeatedAppendError: It has, and that is not confirmed.
             FieldError: A parameter is invalid, or the run would wait for itself.
             UnknownJobError: There is no such job, or no such earlier run of it.
         """
@@ -387,10 +398,43 @@ class Schedule:
             supplied=tuple(dict.fromkeys([*(earlier.supplied if earlier else ()), *values])),
             traceparent=traceparent,
             parameters=defaults | values,
+            append_again=append_again or bool(origin and origin.append_again),
         )
+        if done := await asyncio.to_thread(self._refuse_repeat, job, run):
+            return done
         await asyncio.to_thread(self._store[RunTable].add, run)
         self._execution.add(job, [run])
         return run
+
+    def _refuse_repeat(self, job: Job, run: JobRun) -> JobRun | None:
+        """Refuse a run that would double rows; a retried parent gets its finished run instead."""
+        guard = self._execution.repeats
+        if run.append_again or not (earlier := guard.earlier(job, run)):
+            return None
+        other = self._store[RunTable].get(earlier[-1].run)
+        if other and run.within and (other.within, other.state) == (run.within, "succeeded"):
+            return other
+        raise RepeatedAppendError(guard.refusal(job, run, earlier))
+
+    async def upcoming_warnings(self, id: str, run: JobRun | None = None) -> list[str]:
+        """Warn if a manual run, by default one for now, makes a scheduled one a repeat."""
+        job, guard = await self.get(id), self._execution.repeats
+        run = run or JobRun(id="", job=id, scheduled=self._clock(), parameters=job.parameters)
+        if not run.id and await asyncio.to_thread(guard.earlier, job, run):
+            return []  # the request is refused, and says more
+        warning = await asyncio.to_thread(guard.upcoming_warning, job, run)
+        return [warning] if warning else []
+
+    async def hold(self, seconds: float) -> dict[str, str]:
+        """Start no runs for a while; return why active runs would fail in a restart, by ID."""
+        self._execution.hold(seconds)
+        reasons = {}
+        for run, _ in await asyncio.to_thread(self._store[RunTable].unfinished):
+            if run.state == "running" and (
+                row := await asyncio.to_thread(self._store[JobTable].get, run.job)
+            ):
+                reasons[run.id] = await self._execution.reason_not_to_repeat(row.job, run)
+        return {run: reason for run, reason in reasons.items() if reason}
 
     async def retry(self, job: Job, failed: JobRun, history: Path, *, cause: str) -> JobRun:
         """Queue a run that continues a failed one, for the same due time and parameters.
@@ -404,12 +448,13 @@ class Schedule:
                 "overwrite newer ones. Start a new run, which loads whatever is missing."
             )
             raise FieldError(("run", text))
-        same = {"job", "due_time", "due_parameter", "parameters"}
+        same = {"job", "due_time", "due_parameter", "parameters", "append_again"}
         run = JobRun(
             id=_new_id(), scheduled=self._clock(), cause=cause, retry_of=failed.id,
             supplied=failed.supplied,
             folder=self._launcher.new_folder(job), **failed.model_dump(include=same),
         )  # fmt: skip
+        await asyncio.to_thread(self._refuse_repeat, job, run)
         await asyncio.to_thread(prepare_retry, self._validator.root, failed, history, run.folder)
         await asyncio.to_thread(self._store[RunTable].add, run)
         self._execution.add(job, [run])
@@ -593,6 +638,7 @@ def _moved_run(run: JobRun, job: Job | None, move: Move, root: Path) -> JobRun:
         "folder": move.apply_below(root, run.folder),
         "output": move.apply_below(root, run.output),
         "files": tuple(move.apply_below(root, file) for file in run.files),
+        "outside_files": tuple(move.apply_below(root, file) for file in run.outside_files),
     }
     if run.state == "queued" and job is not None and isinstance(job.trigger, FileTrigger):
         name = job.trigger.parameter

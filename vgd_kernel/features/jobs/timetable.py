@@ -4,7 +4,7 @@ It also parses and formats times in a job's time zone.
 """
 
 import math
-from datetime import datetime, tzinfo
+from datetime import datetime, time, tzinfo
 from functools import cache
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
@@ -21,6 +21,7 @@ from vgd_kernel.model.errors import ExpressionError, FlowError
 from vgd_kernel.toolkit.units.cron import next_time, read_cron
 
 _YEAR_9999 = 253_370_764_800
+_DAY_S = 86_400
 
 
 class CronError(FlowError):
@@ -61,6 +62,21 @@ def due_between(job: Job, first: float, last: float, *, most: int) -> list[float
         times.append(due)
         due = next_due(job, due)
     return times
+
+
+def day_around(job: Job, moment: float) -> tuple[int, int]:
+    """Return the first and the last second of a timestamp's day in the job's zone."""
+    day = datetime.fromtimestamp(moment, zone_of(job)).date()
+    first, last = (datetime.combine(day, each, zone_of(job)) for each in (time.min, time.max))
+    return int(first.timestamp()), int(last.replace(fold=1).timestamp())
+
+
+def is_due_several_times_a_day(job: Job, moment: float) -> bool:
+    """Return whether a job is due more than once on a timestamp's day, or else on its next day."""
+    if isinstance(job.trigger, IntervalTrigger) and job.trigger.every_s < _DAY_S:
+        return True
+    due = due_between(job, day_around(job, moment)[0], _YEAR_9999, most=1)
+    return bool(due) and len(due_between(job, *day_around(job, due[0]), most=2)) > 1
 
 
 def due_text(job: Job, due: float) -> str:

@@ -280,6 +280,17 @@ MIGRATIONS: tuple[str, ...] = (
     """,
     "ALTER TABLE job_watermark ADD COLUMN details TEXT NOT NULL DEFAULT '{}'",
     DATA_VERSIONS,
+    """
+    CREATE TABLE job_append (
+        job TEXT NOT NULL REFERENCES scheduled_job (id) ON DELETE CASCADE,
+        due INTEGER NOT NULL,
+        run TEXT NOT NULL,
+        dataset TEXT NOT NULL,
+        label TEXT NOT NULL,
+        parameters TEXT NOT NULL,
+        PRIMARY KEY (job, due, run, dataset)
+    ) STRICT
+    """,
 )
 """One script per schema version; released ones are never changed, only followed by others."""
 

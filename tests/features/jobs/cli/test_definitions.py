@@ -1,13 +1,15 @@
 """Jobs that a script in git defines with ``vgd job add``, on a real server."""
 
 import json
+from pathlib import Path
 
 import nbformat
 import pytest
+from waiting import wait_until
 
 import vgd_kernel as vgd
 from vgd_kernel.cli.main import main
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.services.client import Client
 
 pytestmark = pytest.mark.integration
@@ -107,3 +109,38 @@ def test_an_export_says_that_it_does_not_follow_the_parents(platform, job, capsy
     workflow.save("workflow.flow.json")
     assert main(["export", engine, "workflow.flow.json", "--like", "mart"]) == 0
     assert "only on demand, not after success of orders and payments" in capsys.readouterr().err
+
+
+@pytest.mark.filterwarnings("ignore:The job has no parameter for the due time")
+def test_a_day_is_appended_again_only_if_that_is_confirmed(job):
+    Path("day.csv").write_text("id\n1\n")
+    flow = vgd.Flow("load")
+    flow.read_table("day.csv").write_table("history.csv", append=True)
+    load = vgd.schedule(flow.save("load.flow.json"), "0 6 * * *")
+    assert load.run(due_time="2026-03-02")["outside_files"] == ["history.csv"]
+    with pytest.raises(ServerError, match=r"history\.csv for 2026-03-02") as refusal:
+        load.run(due_time="2026-03-02")
+    assert refusal.value.status == 409
+    assert "--append-again" in job("run load --due 2026-03-02T09:00", 2).err
+    assert "already appended" in job("backfill load --from 2026-03-02 --to 2026-03-02").out
+    assert Path("history.csv").read_text().split() == ["id", "1"]
+    job("run load --due 2026-03-02 --append-again")
+    assert load.backfill("2026-03-02", "2026-03-02", append_again=True).status()["done"] == 1
+    assert Path("history.csv").read_text().split() == ["id", "1", "1", "1"]
+
+
+def test_a_drain_waits_for_running_jobs_and_names_those_that_a_restart_repeats(platform, job):
+    flow = vgd.Flow("slow")
+    code = "import os, time\nwhile not os.path.exists('end'):\n    time.sleep(0.05)"
+    flow.inject().python(code=code)
+    slow = vgd.schedule(flow.save("slow.flow.json"), None)
+    for _ in range(2):
+        slow.run(wait=False)
+    wait_until(lambda: "running" in set(slow.runs()["state"]))
+    lines = job("drain --wait 0.1", 1).err.splitlines()
+    assert lines[0] == "Waiting up to 0.1 s for these jobs to finish: slow."
+    assert lines[1].startswith("Job slow is still running")
+    assert lines[1].endswith("A restart will repeat it.")
+    Path("end").touch()
+    assert "still running" not in job("drain").err
+    assert list(slow.runs()["state"]) == ["queued", "succeeded"]

@@ -37,6 +37,7 @@ class Jobs:
 
     def change_job(self, id, **fields):
         self.job(id).update(fields)
+        return self.job(id)
 
     def results(self):
         return [(job["name"], value_in(job["target"])) for job in self.all]
@@ -83,7 +84,7 @@ def test_each_job_keeps_its_own_file_up_to_date(server, built, script, names):
         built(f"first {run}").schedule(60, name=names[0])
         built(f"second {run}", script).schedule(60, name=names[1])
         assert files() == {"tab.flow.json": f"first {run}", "tab-2.flow.json": f"second {run}"}
-    assert [value for _, value in server.results()] == ["first 2", "second 2"] * 2
+    assert [value for _, value in server.results()] == ["first 2", "second 2"]
 
 
 def test_an_unrelated_file_stays_and_a_loaded_one_is_updated(server, built):
@@ -109,7 +110,7 @@ def test_jobs_that_share_a_file_of_an_earlier_release_are_separated(server, buil
     for name in "ab":
         server.create_job(file, name)
     built("new").schedule(60, name="a")
-    assert server.results() == [("a", "new"), ("b", "old"), ("a", "new")]
+    assert server.results() == [("a", "new"), ("b", "old")]
     built("newer", "p2.py").schedule(60, name="b")
     assert files() == {"tab.flow.json": "newer", "tab-2.flow.json": "new"}
 

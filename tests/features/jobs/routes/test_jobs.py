@@ -109,6 +109,7 @@ async def test_a_calendar_is_told_what_comes(call, report):
     days = (await call("GET", "/runs/days", query={"at": at}))["days"]
     assert days == [{"coming": 1441}] * 3
     await call("GET", "/runs/days", query={"at": "today"}, expect=400)
+    assert await call("POST", "/runs/hold", body={"seconds": 0}) == {"unrepeatable": {}}
     await call("DELETE", "/jobs/{id}", id=every["id"], expect=204)
     await call("PATCH", "/jobs/{id}", id=job["id"], body={"paused": True})
     assert (await call("GET", "/runs/coming", query=span))["coming"] == []

@@ -15,6 +15,7 @@ from vgd_kernel.cli.remote import take_json
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.hub.cli import hub_user
 from vgd_kernel.features.hub.settings import HubSettings, SpaceSettings
+from vgd_kernel.features.jobs.cli.draining import add_wait, drain
 from vgd_kernel.model.errors import PlatformError, VgdError
 from vgd_kernel.system.process import run as run_command
 
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
     import psutil  # type: ignore[import-untyped]  # it has no types
 
     from vgd_kernel.features.hub.folder import HubFolder
-    from vgd_kernel.features.hub.process import HubProcess
+    from vgd_kernel.features.hub.process import HubProcess, RunningHub
     from vgd_kernel.settings import Settings
 
 NAME = "hub"
@@ -66,6 +67,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     rotate.add_argument(
         "--password", action="store_true", help="also generate a new shared password"
     )
+    add_wait(restart)
+    add_wait(rotate)
     inside = verbs.add_parser("exec", help="run a command as a space, in its folder")
     inside.add_argument("name", metavar="SPACE", help="user name or @GROUP")
     inside.add_argument("words", nargs=argparse.REMAINDER, metavar="COMMAND", help="such as vgd ps")
@@ -160,6 +163,8 @@ def _restart(
             "path. Run `vgd hub stop`, then `vgd hub start`."
         )
     database = str(section.get("db_url"))
+    if hub is not None:
+        _drain_spaces(folder, settings, hub, arguments.wait)
     old = _workers_by_space(settings) if arguments.verb == "restart" and arguments.workers else {}
     process.hand_over()
     if arguments.verb == "rotate":
@@ -169,6 +174,26 @@ def _restart(
         password = folder.key("password")
         _print_result(arguments, {"password": password}, f"The shared password is now {password}")
     _start(folder, settings, process, old, arguments)
+
+
+def _drain_spaces(folder: HubFolder, settings: Settings, hub: RunningHub, wait_s: float) -> None:
+    """Wait for the jobs of all running spaces. One that does not answer prevents no restart."""
+    from vgd_kernel.features.hub.space_lists import RUNNING, read_names
+    from vgd_kernel.features.hub.spaces.folder import spaces_folder
+    from vgd_kernel.services.client import Client
+
+    if settings[SpaceSettings].space_pod is not None:  # pods outlive the hub
+        return
+    with contextlib.ExitStack() as stack:
+        spaces = {
+            name: stack.enter_context(Client(_space_url(hub, name), folder.key("admin-token")))
+            for name in read_names(spaces_folder(settings) / RUNNING)
+        }
+        drain(spaces, wait_s)
+
+
+def _space_url(hub: RunningHub, name: str) -> str:
+    return f"http://127.0.0.1:{hub.service_port}{hub.base_url}services/vgd/spaces/{name}/"
 
 
 def _start(
@@ -184,20 +209,19 @@ def _start(
     from vgd_kernel.settings import read_settings
 
     hub = process.start()
-    spaces = f"http://127.0.0.1:{hub.service_port}{hub.base_url}services/vgd/spaces"
     for name in settings[HubSettings].listening_spaces():
         port = read_settings(
             folder.path, settings[HubSettings].variables_of(name)
         ).cluster.join_port
         try:
-            with Client(f"{spaces}/{name}/", folder.key("admin-token")) as space:
+            with Client(_space_url(hub, name), folder.key("admin-token")) as space:
                 problem = await_joining(space, port)
         except VgdError as error:
             problem = str(error)
         if problem:
             say(f"vgd: no worker can join {name}: {problem}", error=True)
     for name, workers in old.items():
-        with Client(f"{spaces}/{name}/", folder.key("admin-token")) as space:
+        with Client(_space_url(hub, name), folder.key("admin-token")) as space:
             for worker in renew_workers(space, workers):
                 _print_result(
                     arguments, {"space": name, "worker": worker}, f"{name}: replaced {worker}"

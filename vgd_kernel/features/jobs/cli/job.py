@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.cli.parameters import add_parameters
 from vgd_kernel.cli.remote import can_ask, print_rows, save, server, take_json
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.jobs.cli.draining import add_wait, drain
 from vgd_kernel.features.jobs.cli.job_fields import (
     add_fields,
     explicit_fields,
@@ -73,6 +74,7 @@ PERMISSION = {
     "approve": "jobs:change",
     "watermarks": "jobs:read",
     "reset-watermarks": "jobs:change",
+    "drain": "jobs:change",
     "rm": "jobs:change",
 }
 
@@ -90,6 +92,7 @@ _VERBS = {
     "approve": "show the changes that editors made to a job's files, and approve them",
     "watermarks": "list how far each step of a job's incremental loads has read",
     "reset-watermarks": "make a step load all its rows again in the job's next run",
+    "drain": "before a restart, wait for the running jobs, and start no others for ten minutes",
     "rm": "cancel a job's runs and delete the job; executed copies are not deleted",
 }
 
@@ -123,7 +126,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parsers = {"add": add}
     for verb, text in _VERBS.items():
         parsers[verb] = verbs.add_parser(verb, help=text, description=text)
-        if verb != "list":
+        if verb not in ("list", "drain"):
             parsers[verb].add_argument("job", metavar="JOB", help="ID or name")
     add_parameters(parsers["run"])
     parsers["run"].add_argument(
@@ -138,6 +141,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="date or time that the run is for, in the job's time zone (default: now)",
     )  # fmt: skip
     add_yes(parsers["run"])
+    for verb in ("run", "backfill"):
+        parsers[verb].add_argument(
+            "--append-again", action="store_true",
+            help="run even for a day for which the job has already appended rows",
+        )  # fmt: skip
+    add_wait(parsers["drain"])
     add_backfill_arguments(parsers["backfill"])
     parsers["logs"].add_argument(
         "run_id", metavar="RUN", nargs="?", help="run ID (default: the latest run)"
@@ -165,6 +174,11 @@ def run(arguments: argparse.Namespace) -> int:
             return _add_job(client, arguments)
         if arguments.verb == "list":
             return _show_jobs(client, arguments, client.jobs())
+        if arguments.verb == "drain":
+            left = drain({"": client}, arguments.wait)
+            if arguments.json:
+                _show_runs(arguments, left)
+            return int(bool(left))
         if arguments.verb == "report":
             return _report(client, arguments)
         job = client.find_job(arguments.job)
@@ -252,12 +266,19 @@ def _add_job(client: Client, arguments: argparse.Namespace) -> int:
 def _run_job(client: Client, job: dict[str, Any], arguments: argparse.Namespace) -> int:
     """Start a run, and wait for it unless ``--no-wait`` is given."""
     _warn_unapproved(job)
-    warnings = client.retry_warnings(job["id"], run=arguments.resume, due_time=arguments.due)
+    warnings = []
+    if arguments.resume or arguments.due or not arguments.parameter:
+        warnings = client.retry_warnings(job["id"], run=arguments.resume, due_time=arguments.due)
     if not confirm_retry(warnings, arguments):
         return 1
 
     def start(values: dict[str, Any]) -> dict[str, Any]:
-        return client.run_job(job["id"], values, resume=arguments.resume, due_time=arguments.due)
+        options = {"resume": arguments.resume, "due_time": arguments.due}
+        options |= {"append_again": True} if arguments.append_again else {}
+        run = client.run_job(job["id"], values, **options)
+        if "warnings" in run:
+            run["warnings"] = [each for each in run["warnings"] if each not in warnings]
+        return run
 
     started = send_parameters(client, job["target"], arguments.parameter, start)
     if not arguments.no_wait:
@@ -346,12 +367,13 @@ def _warn_unapproved(job: dict[str, Any]) -> None:
 
 def _job_row(job: dict[str, Any]) -> dict[str, Any]:
     last = job["last_run"]
+    state = last and job.get("headline", last)["state"]
     return {
         **job,
         "target": f"{job['target']} (missing)" if job.get("problem") else job["target"],
         "when": trigger_text(job["trigger"]),
         "next": "paused" if job["paused"] else waiting_text(job) or _local_time(job["next_run"]),
-        "last": last and f"{last['state']} {_local_time(last['scheduled'])}",
+        "last": last and f"{state} {_local_time(last['scheduled'])}",
     }
 
 
@@ -426,8 +448,12 @@ def add_backfill_arguments(parser: argparse.ArgumentParser) -> None:
 def backfill(client: Client, job: dict[str, Any], arguments: argparse.Namespace) -> int:
     """Start, list or cancel backfills; return the exit code."""
     if arguments.start is None:
-        if arguments.end or arguments.dry_run or arguments.rerun or arguments.no_wait:
-            raise FlowError("--to, --dry-run, --rerun and --no-wait need a range. Add --from TIME.")
+        options = ("end", "dry_run", "rerun", "append_again", "no_wait")
+        if any(getattr(arguments, name) for name in options):
+            raise FlowError(
+                "--to, --dry-run, --rerun, --append-again and --no-wait need a range. Add --from "
+                "TIME."
+            )
         shown = cancel_backfills(client, job) if arguments.cancel else client.backfills(job["id"])
         if arguments.cancel and not shown:
             say(f"Job {job['name']} has no running backfill.", error=True)
@@ -437,7 +463,12 @@ def backfill(client: Client, job: dict[str, Any], arguments: argparse.Namespace)
                 say(f"Backfill {each['id']}: {line}")
         return 0
     answer = client.backfill(
-        job["id"], arguments.start, arguments.end, rerun=arguments.rerun, dry_run=arguments.dry_run
+        job["id"],
+        arguments.start,
+        arguments.end,
+        rerun=arguments.rerun,
+        dry_run=arguments.dry_run,
+        append_again=arguments.append_again,
     )
     for warning in answer["warnings"]:
         say(f"vgd: warning: {warning}", error=True)

@@ -64,7 +64,7 @@ def missed_now(
 def add_yes(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--yes", action="store_true",
-        help="do not ask before a retry that may overwrite the files of a newer run",
+        help="do not ask before a run that may overwrite a newer one, or block a scheduled one",
     )  # fmt: skip
 
 

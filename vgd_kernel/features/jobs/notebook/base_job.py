@@ -55,7 +55,7 @@ class Backfill:
     Attributes:
         id: The backfill ID. Empty for a dry run, or if there was nothing to run.
         times: Each ``due_time`` of the range with its ``action``: ``run``, or why it is skipped:
-            ``succeeded``, or ``pending`` when a run for it was queued or running.
+            ``succeeded``, ``appended``, or ``pending`` when a run for it was queued or running.
     """
 
     def __init__(self, server: Callable[[], Client], job: str, answer: Mapping[str, Any]) -> None:
@@ -148,6 +148,7 @@ class BaseJob:
         *,
         resume: str = "",
         due_time: str | date = "",
+        append_again: bool = False,
         wait: bool = True,
         timeout_s: Duration = 300.0,
     ) -> dict[str, Any]:
@@ -160,6 +161,7 @@ class BaseJob:
             resume: The ID of a failed run to continue with its parameters. Notebooks in its flow
                 that succeeded are not run again. It uses the current code and defaults.
             due_time: The logical date or time of the run, in the job's time zone. Defaults to now.
+            append_again: Run even if the job has already appended rows for that day.
             wait: Wait for the run to finish before returning.
             timeout_s: The timeout in seconds.
 
@@ -168,13 +170,18 @@ class BaseJob:
             warning if it has one.
 
         Raises:
-            ServerError: No server is available, or a parameter is unknown.
+            ServerError: No server is available, a parameter is unknown, or the job has already
+                appended for that day (status 409).
         """
         timeout_s = to_seconds(timeout_s)
         server, due_time = self._server(), str(due_time or "")
-        show_warnings({"warnings": server.retry_warnings(self.id, run=resume, due_time=due_time)})
-        run = server.run_job(self.id, parameters, resume=resume, due_time=due_time)
-        show_warnings(run)
+        shown = []
+        if resume or due_time or not parameters:
+            shown = server.retry_warnings(self.id, run=resume, due_time=due_time)
+        show_warnings({"warnings": shown})
+        consent: dict[str, Any] = {"append_again": True} if append_again else {}
+        run = server.run_job(self.id, parameters, resume=resume, due_time=due_time, **consent)
+        show_warnings({"warnings": [x for x in run.get("warnings", ()) if x not in shown]})
         if wait:
             run = watch_run(server, self.id, run["id"], timeout_s=timeout_s)
         return ShownRun(run)
@@ -185,6 +192,7 @@ class BaseJob:
         end: str | date = "",
         *,
         rerun: bool = False,
+        append_again: bool = False,
         dry_run: bool = False,
         wait: bool = True,
     ) -> Backfill:
@@ -197,6 +205,7 @@ class BaseJob:
             start: The first date or time. Naive values are in the job's time zone.
             end: The last date or time, inclusive. Defaults to now.
             rerun: Also rerun times that already succeeded. They are skipped by default.
+            append_again: Also run the days for which the job has already appended rows.
             dry_run: Only show what would run.
             wait: Wait for all runs to finish, and show a progress bar.
 
@@ -204,7 +213,12 @@ class BaseJob:
             ServerError: The job has no schedule, or the range is invalid, empty or too long.
         """
         answer = self._server().backfill(
-            self.id, str(start), str(end or ""), rerun=rerun, dry_run=dry_run
+            self.id,
+            str(start),
+            str(end or ""),
+            rerun=rerun,
+            dry_run=dry_run,
+            append_again=append_again,
         )
         show_warnings(answer)
         backfill = Backfill(self._server, self.id, answer)

@@ -7,6 +7,7 @@ import json
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import partial
+from http import HTTPStatus
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -25,8 +26,8 @@ from vgd_kernel.features.jobs.notebook.renamed_flows import (
 )
 from vgd_kernel.features.jobs.notebook.schedule_calls import orphaned_jobs
 from vgd_kernel.features.jobs.preview import in_words
-from vgd_kernel.model.errors import FlowError
-from vgd_kernel.notebook.change_detection import Copy
+from vgd_kernel.model.errors import FlowError, ServerError
+from vgd_kernel.notebook.change_detection import Copy, Reply
 from vgd_kernel.notebook.server import connect, known_server
 from vgd_kernel.services.inspection import Ask
 from vgd_kernel.services.server_discovery import path_on_server
@@ -34,6 +35,9 @@ from vgd_kernel.services.server_discovery import path_on_server
 if TYPE_CHECKING:
     from vgd_kernel.notebook.canvas_backend import CanvasBackend
     from vgd_kernel.notebook.flow import Flow
+    from vgd_kernel.services.client import Client
+
+_ANYWAY, _APPEND_AGAIN = "Run anyway", "Append again"
 
 
 def attach(backend: CanvasBackend) -> None:
@@ -96,12 +100,27 @@ def jobs_of(flow: Flow) -> Iterator[Copy]:
             update = partial(_update, flow, job, is_renamed=bool(former_name))
             switch = ("Resume", server.resume_job) if job["paused"] else ("Pause", server.pause_job)
             actions = (switch, ("Remove", server.remove_job))
+            run = partial(_run, server, job)
             yield Copy(
                 "job", job["id"], job["name"], about, saved, current, update,
                 is_orphaned=job["id"] in orphans,
-                actions={label: partial(call, job["id"]) for label, call in actions},
+                actions={"Run now": run} | {x: partial(call, job["id"]) for x, call in actions},
+                confirmations={label: partial(run, label) for label in (_ANYWAY, _APPEND_AGAIN)},
                 former_name=former_name,
             )  # fmt: skip
+
+
+def _run(server: Client, job: Mapping[str, Any], confirmation: str = "") -> Reply:
+    """Start a run, unless the user first has to confirm that it may double rows."""
+    if not confirmation and (warnings := server.retry_warnings(job["id"])):
+        return Reply(" ".join(warnings), _ANYWAY)
+    try:
+        server.run_job(job["id"], append_again=confirmation == _APPEND_AGAIN)
+    except ServerError as error:
+        if error.status != HTTPStatus.CONFLICT:
+            raise
+        return Reply(str(error), _APPEND_AGAIN)
+    return Reply(f"Started the job “{job['name']}”. The Jobs panel shows its run.")
 
 
 def _update(flow: Flow, job: Mapping[str, Any], *, is_renamed: bool) -> None:

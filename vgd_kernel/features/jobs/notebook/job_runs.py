@@ -34,7 +34,7 @@ class ShownRun(dict[str, Any]):
                 "due time": self.get("due_time", ""),
                 "took": "" if took is None else f"{took:.1f} s",
                 "executed copy": self["output"],
-                "files": ", ".join(self["files"]),
+                "files": ", ".join([*self["files"], *self.get("outside_files", ())]),
             },
             columns=("", "name", "value"),
             rows=[

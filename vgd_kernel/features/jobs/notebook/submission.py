@@ -92,7 +92,7 @@ class Submission:
             FlowError: A script may as well mean another job, since its parameters differ.
         """
         values = self._plan.get("parameters", {})
-        same = [job for job in twins if _are_stored_as(values, job["parameters"])]
+        same = [job for job in twins if _are_stored_as(values, job.get("parameters", {}))]
         if same or is_named or not twins:
             return same or twins
         if self._call:  # the calls of a notebook keep their own jobs, as in a loop over regions

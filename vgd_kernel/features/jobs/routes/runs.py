@@ -43,6 +43,13 @@ class RunBody(Body):
     repeat: str = ""
     within: str = ""
     due_time: str = ""
+    append_again: bool = False
+
+
+class HoldBody(Body):
+    """The time for which no runs start."""
+
+    seconds: float = Field(ge=0, le=86_400)
 
 
 class BackfillBody(Body):
@@ -51,6 +58,7 @@ class BackfillBody(Body):
     start: str
     end: str = ""
     rerun: bool = False
+    append_again: bool = False
     dry_run: bool = False
 
 
@@ -83,9 +91,11 @@ class RunsHandler(VGDHandler):
             repeats=body.repeat,
             within=body.within,
             due_time=body.due_time,
+            append_again=body.append_again,
             traceparent=trace.headers()["traceparent"] if trace and trace.is_sampled else "",
         )
         warnings = await schedule.parameter_warnings(id, body.parameters)
+        warnings += await schedule.upcoming_warnings(id, run)
         extra = {"warnings": warnings} if warnings else {}
         await answer(self, {**run.model_dump(mode="json"), **extra}, 202)
 
@@ -104,10 +114,21 @@ class RunHandler(VGDHandler):
 class RetryCheckHandler(VGDHandler):
     @allowed("jobs:read", share="job")
     async def get(self, id: str) -> None:
-        """Return the warnings to show before a manual retry."""
+        """Return the warnings to show before a manual run or retry."""
         run, due_time = (self.get_query_argument(name, "") for name in ("run", "due_time"))
         schedule = (await self.platform())[Schedule]
-        self.answer({"warnings": await schedule.retry_warnings(id, run=run, due_time=due_time)})
+        if run or due_time:
+            self.answer({"warnings": await schedule.retry_warnings(id, run=run, due_time=due_time)})
+        else:
+            self.answer({"warnings": await schedule.upcoming_warnings(id)})
+
+
+class HoldHandler(VGDHandler):
+    @allowed("jobs:change")
+    async def post(self) -> None:
+        """Start no runs for a while, before a planned restart."""
+        schedule = (await self.platform())[Schedule]
+        self.answer({"unrepeatable": await schedule.hold(self.body(HoldBody).seconds)})
 
 
 class CancelHandler(VGDHandler):
@@ -210,6 +231,7 @@ ROUTES = [
     ("/jobs/{id}/runs/{run}/cancel", CancelHandler),
     ("/jobs/{id}/runs/{run}/log", RunLogHandler),
     ("/runs", CalendarHandler),
+    ("/runs/hold", HoldHandler),
     ("/runs/days", DaysHandler),
     ("/runs/coming", ComingHandler),
 ]

@@ -147,6 +147,18 @@ class RunTable:
         """Return the runs of a job that belong to backfills, newest first."""
         return self._read(f"WHERE job = ? AND {_BACKFILL} != '' ORDER BY rowid DESC", job)
 
+    def active_backfills(self) -> list[tuple[str, str, bool]]:
+        """Return the job and backfill (or empty) of unfinished runs, and whether one is running."""
+        return self._database.read(
+            f"SELECT job, {_BACKFILL}, max(state = 'running') FROM scheduled_run "  # noqa: S608 - a constant text
+            "WHERE state IN ('queued', 'running') GROUP BY 1, 2"
+        )
+
+    def backfill_counts(self, job: str, backfill: str) -> dict[str, int]:
+        """Return the number of a backfill's runs in each state."""
+        query = f"SELECT state, count(*) FROM scheduled_run WHERE job = ? AND {_BACKFILL} = ? "  # noqa: S608 - a constant text
+        return dict(self._database.read(f"{query} GROUP BY state", (job, backfill)))
+
     def between(self, begin: float, end: float, *, most: int) -> list[JobRun]:
         """Return the runs of all jobs that were due in a span of time, newest first."""
         where = "WHERE scheduled >= ? AND scheduled < ? ORDER BY scheduled DESC LIMIT ?"
