@@ -134,6 +134,29 @@ def test_a_notebook_is_scheduled_watched_compared_changed_and_removed(lab: Lab, 
     assert found == [], "\n".join(found)
 
 
+def test_the_form_opens_empty_and_tags_the_cell_of_a_parameter(lab: Lab, page: Page) -> None:
+    cells = [nbformat.v4.new_code_cell(code) for code in ('town = "Oslo"', "print(town)")]
+    notebook = nbformat.v4.new_notebook(cells=cells)
+    notebook.metadata["kernelspec"] = {"name": "python3", "display_name": "Python 3"}
+    nbformat.write(notebook, file := lab.root / "towns.ipynb")
+    open_lab(page, lab)
+    if not page.get_by_test_id("jobs").is_visible():
+        page.locator(".jp-SideBar").get_by_role("tab", name="VisualGridDev: jobs").click()
+    page.get_by_test_id("new-job").click()
+    form = page.get_by_test_id("job-form")
+    expect(form.get_by_test_id("job-next")).to_contain_text("every day")
+    form.get_by_test_id("job-target").fill(file.name)
+    form.get_by_test_id("job-further-add").click()
+    form.get_by_test_id("job-further-0-0").fill("town")
+    form.get_by_test_id("job-further-0-1").fill("Rome")
+    expect(form).to_contain_text("would ignore the value for 'town'")
+    form.get_by_test_id("job-tag-cell").click()
+    expect(form.get_by_test_id("job-parameters.town")).to_have_value("Rome")
+    expect(form).not_to_contain_text("would ignore")
+    assert nbformat.read(file, 4).cells[0].metadata["tags"] == ["parameters"]
+    form.get_by_test_id("job-cancel").click()
+
+
 def run_now(job: Locator, count: int) -> None:
     """Run a job and wait until it has so many runs."""
     job.get_by_test_id("run-now").click()

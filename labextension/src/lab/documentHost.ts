@@ -154,6 +154,11 @@ export class DocumentHost implements Host {
       this.deploy();
       return Promise.resolve(null);
     }
+    if (question === 'copies.act') {
+      // a job runs what is saved, in the flow's own file too
+      const saving = this.options.saveFilesOf([this.options.flow(), this.options.path()]);
+      return Promise.resolve(saving).then(() => this.deployment.ask(question, args));
+    }
     if (question.startsWith('copies.')) return this.deployment.ask(question, args);
     if (question.startsWith(OF_SERVER) || question === 'hosting.reach' || serverQuestion(question))
       return this.deployment.ask(question, args);

@@ -6,7 +6,7 @@ import { afterForms } from '../../../canvas/form/openForms.js';
 import { ComparisonSheet } from '../../../canvas/history/ComparisonSheet.js';
 import type { Compared } from '../../../canvas/history/diffGraph.js';
 import { Icon } from '../../../canvas/icons.js';
-import { isObject } from '../../../model/entry.js';
+import { isObject, textOf, type Json } from '../../../model/entry.js';
 import { checkEntries } from '../../../model/parse.js';
 import { reasonOf } from '../../../model/reason.js';
 import { differences } from '../../../model/revisions/difference.js';
@@ -46,9 +46,18 @@ function Row({ copy }: { copy: Copy }): JSX.Element {
       live.say('error', reasonOf(error));
     }
   };
+  const show = (reply: Json): void => {
+    if (!isObject(reply)) return;
+    const [text, label] = [textOf(reply['text']), textOf(reply['confirmation'])];
+    const run = (): void => {
+      act(label);
+    };
+    if (label) live.say('warn', text, { label, run });
+    else live.say('info', text);
+  };
   const act = (action: string): void => {
     const run = (): void => {
-      host.ask('copies.act', { kind, id, action }).catch((error: unknown) => {
+      host.ask('copies.act', { kind, id, action }).then(show, (error: unknown) => {
         live.say('error', reasonOf(error));
       });
     };

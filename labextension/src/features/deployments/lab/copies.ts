@@ -1,11 +1,27 @@
 /** Answers the `copies.*` requests of a flow file's canvas from the server. */
 
 import type * as Rest from '../../../generated/rest.js';
-import type { Api } from '../../../lab/api.js';
-import { isObject, type Entry } from '../../../model/entry.js';
+import { ApiError, type Api } from '../../../lab/api.js';
+import { isObject, type Entry, type JsonObject } from '../../../model/entry.js';
 import { checkEntries } from '../../../model/parse.js';
 import { differences } from '../../../model/revisions/difference.js';
 import { comparable, type Copy } from '../model/copies.js';
+
+/** Starts a job, unless the user first has to confirm that it may double rows. */
+export async function runJob(api: Api, id: string, action: string): Promise<JsonObject> {
+  if (action === 'Run now') {
+    const answer = await api.request('GET', ['jobs', id, 'retry-check']);
+    const text = (answer as Rest.Responses['checkRetry']).warnings.join(' ');
+    if (text) return { text, confirmation: 'Run anyway' };
+  }
+  try {
+    await api.request('POST', ['jobs', id, 'runs'], { append_again: action === 'Append again' });
+  } catch (error) {
+    if (!(error instanceof ApiError && error.status === 409)) throw error;
+    return { text: error.message, confirmation: 'Append again' };
+  }
+  return { text: 'Started the job. The Jobs panel shows its run.' };
+}
 
 export class FileCopies {
   /**
@@ -34,7 +50,7 @@ export class FileCopies {
     return await Promise.all(rows);
   }
 
-  async jobs(api: Api): Promise<Copy[]> {
+  async jobs(api: Api, mayRun: boolean): Promise<Copy[]> {
     const { jobs } = (await api.request('GET', ['jobs'])) as Rest.Responses['listJobs'];
     return jobs
       .filter(({ target }) => target === this.path)
@@ -44,7 +60,8 @@ export class FileCopies {
         name,
         about: paused ? 'paused' : '',
         isCurrent: null,
-        isStopped: false
+        isStopped: false,
+        actions: mayRun ? ['Run now'] : []
       }));
   }
 

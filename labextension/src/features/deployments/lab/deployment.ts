@@ -19,7 +19,7 @@ import { groupsWith, parseMembership, parsePermissions } from '../../../model/sp
 import { parseFrame, parseProblems, type StateFrame } from '../../../model/frames.js';
 import { ApiError, type Api } from '../../../lab/api.js';
 import { checkEntries } from '../../../model/parse.js';
-import { FileCopies } from './copies.js';
+import { FileCopies, runJob } from './copies.js';
 import { Stream } from './stream.js';
 import { serverQuestion, type Deployer, type DeployerOptions } from '../../../lab/features.js';
 import { deploymentOf } from '../model/deploymentName.js';
@@ -68,6 +68,7 @@ export class DeploymentHost implements Deployer {
   private chosenName = '';
   private mayRead = false;
   private mayReadJobs = false;
+  private mayRunJobs = false;
   /** The user's permissions have been loaded. */
   isConnected = false;
   readonly placing: DeployTarget = {
@@ -170,6 +171,7 @@ export class DeploymentHost implements Deployer {
       };
       this.mayRead = permissions.has('deployments:read');
       this.mayReadJobs = permissions.has('jobs:read');
+      this.mayRunJobs = permissions.has('jobs:run');
       this.isConnected = true;
     });
     this.options.onChange();
@@ -253,12 +255,13 @@ export class DeploymentHost implements Deployer {
     return isObject(answer) ? (answer['value'] as Json) : null;
   }
 
-  private async copies(question: string, { id }: JsonObject): Promise<unknown> {
+  private async copies(question: string, { id, action }: JsonObject): Promise<unknown> {
     const { api, flow, source, live } = this.options;
     const copies = new FileCopies(this.api, source?.() ?? '', this.name, checkEntries(flow()));
     if (question === 'copies.compare') return await copies.compare(textOf(id));
+    if (question === 'copies.act') return await runJob(api, textOf(id), textOf(action));
     if (question === 'copies.list') {
-      const jobs = this.mayReadJobs ? await copies.jobs(api) : [];
+      const jobs = this.mayReadJobs ? await copies.jobs(api, this.mayRunJobs) : [];
       return [...(this.mayRead ? await copies.deployments() : []), ...jobs];
     }
     await this.api.request('PUT', ['deployments', textOf(id)], this.draft(this.space, {}));

@@ -40,6 +40,7 @@ export function NodeComparison(props: {
             <td>{resultText(row.after)}</td>
             <td>
               {row.changes.join('; ') || unchangedText(row)}
+              {row.is_pandas && row.changes.length > 0 ? <p>Values not compared</p> : null}
               {row.summary ? <p>{row.summary}</p> : null}
               {row.note ? <p>{row.note}</p> : null}
               {row.rows?.length ? <ChangedRows rows={row.rows} /> : null}
@@ -53,7 +54,7 @@ export function NodeComparison(props: {
 
 function unchangedText(row: Rest.NodeComparison): string {
   if (row.is_same) return 'None';
-  return row.is_pandas ? 'Same row count and columns' : 'Values not compared';
+  return row.is_pandas ? 'Same row count and columns; values not compared' : 'Values not compared';
 }
 
 function ChangedRows({ rows }: { rows: NonNullable<Rest.NodeComparison['rows']> }): JSX.Element {

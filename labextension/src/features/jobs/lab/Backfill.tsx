@@ -16,7 +16,8 @@ import { useJobs, useJobsStore } from './store.js';
 
 const SKIPPED: Readonly<Record<string, string>> = {
   succeeded: 'already succeeded',
-  pending: 'already queued'
+  pending: 'already queued',
+  appended: 'already appended'
 };
 
 const dueText = (due: string, job: Job): string => dayText(Date.parse(due), zoneOf(job.trigger));
@@ -25,6 +26,7 @@ interface Range {
   readonly start: string;
   readonly end: string;
   readonly rerun: boolean;
+  readonly append_again?: boolean;
 }
 
 export function Backfill({ job }: { readonly job: Job }): JSX.Element {
@@ -45,7 +47,7 @@ export function Backfill({ job }: { readonly job: Job }): JSX.Element {
   const failure = usePolling(store, poll, isRunning);
   return (
     <div className="vgd-backfill" data-testid="backfill">
-      {mayRun ? <RangeForm job={job} /> : null}
+      {mayRun ? <RangeForm job={job} backfills={backfills} /> : null}
       <RequestError refused={failure} />
       {backfills?.map(each => (
         <Progress key={each.id} job={job} backfill={each} />
@@ -54,11 +56,22 @@ export function Backfill({ job }: { readonly job: Job }): JSX.Element {
   );
 }
 
-function RangeForm({ job }: { readonly job: Job }): JSX.Element {
+function RangeForm(props: {
+  readonly job: Job;
+  readonly backfills: readonly Rest.Backfill[] | null;
+}): JSX.Element {
+  const { job, backfills } = props;
   const store = useJobsStore();
   const { busy, refused, ask } = useChange(store);
   const [range, setRange] = useState<Range>({ start: '', end: '', rerun: false });
-  const { plan, problem } = usePreview(job, range, busy);
+  const progress = [
+    job.last_run?.id,
+    job.last_run?.state,
+    backfills?.map(each => each.done)
+  ].join();
+  const { plan, problem } = usePreview(job, range, busy, progress);
+  const hasAppended =
+    range.append_again !== undefined || plan?.times.some(each => each.action === 'appended');
   const count = plan?.times.filter(each => each.action === 'run').length ?? 0;
   const zone = textOf(fieldAt(job.plan, 'trigger.timezone')) || 'the job’s time zone';
   const field = (name: 'start' | 'end', title: string): JSX.Element => (
@@ -100,6 +113,19 @@ function RangeForm({ job }: { readonly job: Job }): JSX.Element {
         />
         Rerun successful runs
       </label>
+      {hasAppended ? (
+        <label>
+          <input
+            type="checkbox"
+            checked={range.append_again ?? false}
+            data-testid="backfill-append-again"
+            onChange={event => {
+              setRange({ ...range, append_again: event.target.checked });
+            }}
+          />
+          Append again, even if that doubles rows
+        </label>
+      ) : null}
       {plan ? (
         <ol aria-label="Scheduled times" tabIndex={0} data-testid="backfill-times">
           {plan.times.map(({ due_time, action }) => (
@@ -139,11 +165,12 @@ function Missed(props: { readonly missed: readonly Rest.JobDay[] | undefined }):
 /** Debounce delay for the preview request. */
 const PAUSE_MS = 400;
 
-/** Returns the server's backfill plan or error for a range; neither while loading. */
+/** Returns the server's backfill plan or error for a range; neither while loading. A new `progress` renews it. */
 function usePreview(
   { id }: Job,
   range: Range,
-  isStarting: boolean
+  isStarting: boolean,
+  progress: string
 ): { readonly plan?: Rest.BackfillPlan; readonly problem?: string } {
   const { api } = useJobsStore();
   const [answer, setAnswer] = useState<{
@@ -169,7 +196,8 @@ function usePreview(
       controller.abort();
       clearTimeout(timer);
     };
-  }, [api, id, range, isStarting]);
+    // oxlint-disable-next-line react-hooks/exhaustive-deps -- a run that ends changes the plan
+  }, [api, id, range, isStarting, progress]);
   return answer?.range === range ? answer : {};
 }
 

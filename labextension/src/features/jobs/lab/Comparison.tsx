@@ -1,7 +1,7 @@
 /** Compares two runs of a job side by side: parameters, results and nodes. */
 
 import { useState, type JSX } from 'react';
-import { zoneOf, type Job, type JobRun } from '../model/jobs.js';
+import { dueMoment, zoneOf, type Job, type JobRun } from '../model/jobs.js';
 import { momentOfDay } from '../../../model/time.js';
 import { compareRuns } from '../model/comparison.js';
 import { NodeComparison } from '../../history/lab/api.js';
@@ -86,9 +86,9 @@ function Choice(props: {
         props.onRun(event.target.value);
       }}
     >
-      {props.runs.map(({ id, scheduled, state }, index) => (
-        <option key={id} value={id}>
-          {props.runs.length - index}: {momentOfDay(scheduled * 1000, props.zone)}, {state}
+      {props.runs.map((run, index) => (
+        <option key={run.id} value={run.id}>
+          {props.runs.length - index}: {momentOfDay(dueMoment(run), props.zone)}, {run.state}
         </option>
       ))}
     </select>

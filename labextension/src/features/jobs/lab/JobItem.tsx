@@ -21,12 +21,14 @@ import { Results } from './Results.js';
 import { Runs } from './RunItem.js';
 import { Watermarks } from './Watermarks.js';
 import { useJobs, useJobsStore } from './store.js';
+import { useRunRequest, type RunRequest } from './useRunRequest.js';
 import { useSharePage } from '../../../lab/spaces.js';
 
 export function JobItem({ job }: { readonly job: Job }): JSX.Element {
   const { name, target, problem, when, paused, next_run, last_run, owner } = job;
   const store = useJobsStore();
   const change = useChange(store);
+  const request = useRunRequest(job.id);
   const { jobs, permissions, mayRun } = useJobs();
   const sharePage = useSharePage(store, 'job', job.id, permissions);
   const readable = when.replace(/(?<=^once at ).*(Z|[+-]\d\d:\d\d)$/, at =>
@@ -43,7 +45,7 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
   return (
     <Item
       name={name}
-      state={problem ? 'missing' : (last_run?.state ?? 'new')}
+      state={problem ? 'missing' : ((job.headline ?? last_run)?.state ?? 'new')}
       figure={job.waiting ? 'waiting' : coming}
       about={about
         .filter(Boolean)
@@ -63,6 +65,11 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
       below={
         <>
           {last_run?.progress ? <ProgressBar progress={last_run.progress} of={name} /> : null}
+          {job.headline?.text ? (
+            <p className="vgd-side-reason" title={job.headline.text} data-testid="job-headline">
+              {job.headline.text}
+            </p>
+          ) : null}
           {waitingLines(job.waiting).map(line => (
             <p key={line} className="vgd-side-reason" title={line} data-testid="job-waiting">
               {line}
@@ -84,7 +91,8 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
       {mayRun ? <FormLink job={job.id} /> : null}
       {job.unapproved ? <Approval job={job} files={job.unapproved} change={change} /> : null}
       {job.watermarks ? <Watermarks job={job} change={change} /> : null}
-      <Actions job={job} change={change} />
+      <Actions job={job} change={change} request={request} />
+      {request.feedback}
       <RequestError refused={change.refused} />
       <Pages
         of={name}
@@ -100,7 +108,12 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
   );
 }
 
-function Actions({ job, change }: { readonly job: Job; readonly change: Change }): JSX.Element {
+function Actions(props: {
+  readonly job: Job;
+  readonly change: Change;
+  readonly request: RunRequest;
+}): JSX.Element {
+  const { job, change, request } = props;
   const store = useJobsStore();
   const { mayRun, mayChange } = useJobs();
   const { id, name, paused, plan } = job;
@@ -108,10 +121,10 @@ function Actions({ job, change }: { readonly job: Job; readonly change: Change }
     <>
       <button
         type="button"
-        disabled={change.busy}
+        disabled={change.busy || request.busy}
         data-testid="run-now"
         onClick={() => {
-          change.ask('POST', ['jobs', id, 'runs'], {});
+          request.start({});
         }}
       >
         Run now

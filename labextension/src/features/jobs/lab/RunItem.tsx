@@ -5,6 +5,7 @@ import type * as Rest from '../../../generated/rest.js';
 import { Icon } from '../../../canvas/icons.js';
 import { typedText, type JsonObject } from '../../../model/entry.js';
 import {
+  dueMoment,
   durationOf,
   isOver,
   undeliveredText,
@@ -12,7 +13,6 @@ import {
   type Job,
   type JobRun
 } from '../model/jobs.js';
-import { reasonOf } from '../../../model/reason.js';
 import { dayText, momentText, durationText } from '../../../model/time.js';
 import { Facts } from '../../../lab/sidebar/Facts.js';
 import { RequestError } from '../../../lab/sidebar/RequestError.js';
@@ -22,6 +22,7 @@ import { RunHistoryButtons } from '../../history/lab/api.js';
 import { ProgressBar } from './ProgressBar.js';
 import { ReportLink } from './ReportLink.js';
 import { useJobs, useJobsStore } from './store.js';
+import { useRunRequest } from './useRunRequest.js';
 import { useRuns } from './useRuns.js';
 import { useAutoScroll } from '../../../lab/sidebar/useAutoScroll.js';
 import { usePolling } from '../../../lab/sidebar/usePolling.js';
@@ -31,15 +32,14 @@ interface RunProps {
   readonly job: Job;
 }
 
-const dueText = (run: JobRun, job: Job): string =>
-  dayText(Date.parse(run.due_time ?? '') || run.scheduled * 1000, zoneOf(job.trigger));
+const dueText = (run: JobRun, job: Job): string => dayText(dueMoment(run), zoneOf(job.trigger));
 
 export function RunItem(props: RunProps & { readonly isExpanded?: boolean }): JSX.Element {
   const { run, job, isExpanded = false } = props;
   const { state, attempt, scheduled, started, progress, error } = run;
   const warning = run.warning && `Warning: ${run.warning}`;
   const remarks = [run.interruption, warning].filter(Boolean).join(' ');
-  const isForPast = run.backfill || scheduled - Date.parse(run.due_time ?? '') / 1000 >= 60;
+  const isForOtherTime = run.backfill || Math.abs(scheduled - dueMoment(run) / 1000) >= 60;
   const [open, setOpen] = useState(isExpanded);
   const took = durationOf(run);
   return (
@@ -57,7 +57,7 @@ export function RunItem(props: RunProps & { readonly isExpanded?: boolean }): JS
         <i className="vgd-side-dot" />
         <b>{state}</b>
         <span>
-          {isForPast
+          {isForOtherTime
             ? `for ${dueText(run, job)}`
             : momentText((started || scheduled) * 1000, zoneOf(job.trigger))}
           {attempt > 1 ? ` · attempt ${attempt}` : ''}
@@ -87,10 +87,10 @@ export function RunItem(props: RunProps & { readonly isExpanded?: boolean }): JS
 
 function Details({ run, job }: RunProps): JSX.Element {
   const store = useJobsStore();
-  const { output, files, cause, parameters, results } = run;
+  const { output, files, outside_files = [], cause, parameters, results } = run;
   const [log, setLog] = useState(false);
   // guests get the files from the report page
-  const paths = useIsGuest() ? [] : [output, ...files].filter(Boolean);
+  const paths = useIsGuest() ? [] : [output, ...files, ...outside_files].filter(Boolean);
   return (
     <div className="vgd-run-details">
       <RunHistoryButtons api={store.api} job={job} run={run} />
@@ -116,7 +116,7 @@ function Details({ run, job }: RunProps): JSX.Element {
           }}
         >
           <Icon name={path.endsWith('.ipynb') ? 'notebook' : 'file'} size={13} />
-          <span>{path.split('/').at(-1)}</span>
+          <span>{outside_files.includes(path) ? path : path.split('/').at(-1)}</span>
         </button>
       ))}
       <button
@@ -140,67 +140,31 @@ function Actions({ run, job }: RunProps): JSX.Element | null {
   const { mayRun } = useJobs();
   const store = useJobsStore();
   const { busy, refused, ask } = useChange(store);
-  const [isChecking, setChecking] = useState(false);
-  const [question, setQuestion] = useState<{ text: string; body: JsonObject } | null>(null);
+  const request = useRunRequest(job.id);
   if (!mayRun) return null;
-  const runs = ['jobs', job.id, 'runs'];
-  const retry = async (body: JsonObject): Promise<void> => {
-    setChecking(true);
-    const text = await store.api
-      .request('GET', ['jobs', job.id, 'retry-check'], undefined, { run: run.id })
-      .then(answer => (answer as Rest.Responses['checkRetry']).warnings.join(' '))
-      .catch((error: unknown) => `Could not check for newer runs: ${reasonOf(error)}`);
-    setChecking(false);
-    if (text) setQuestion({ text, body });
-    else ask('POST', runs, body);
-  };
   const button = (testId: string, text: string, onClick: () => void): JSX.Element => (
-    <button type="button" disabled={busy || isChecking} data-testid={testId} onClick={onClick}>
+    <button type="button" disabled={busy || request.busy} data-testid={testId} onClick={onClick}>
       {text}
     </button>
   );
-  if (question) {
-    return (
-      <div className="vgd-side-actions" role="group" aria-label="Retry an older run">
-        <span role="alert">{question.text}</span>
-        {button('retry-yes', 'Run anyway', () => {
-          setQuestion(null);
-          ask('POST', runs, question.body);
-        })}
-        <button
-          type="button"
-          autoFocus
-          data-testid="retry-no"
-          onClick={() => {
-            setQuestion(null);
-          }}
-        >
-          Cancel
-        </button>
-      </div>
-    );
-  }
   const { parameters, due_time = '' } = run;
   return (
     <>
       <div className="vgd-side-actions">
         {isOver(run)
-          ? button(
-              'run-again',
-              'Run again',
-              () => void retry({ parameters, due_time, repeat: run.id })
-            )
+          ? button('run-again', 'Run again', () => {
+              request.start({ parameters, due_time, repeat: run.id }, run.id);
+            })
           : button('run-cancel', 'Cancel', () => {
-              ask('POST', [...runs, run.id, 'cancel'], {});
+              ask('POST', ['jobs', job.id, 'runs', run.id, 'cancel'], {});
             })}
         {run.state === 'failed' && !job.target.endsWith('.ipynb') // a notebook has no steps
-          ? button(
-              'run-resume',
-              'Resume from failure',
-              () => void retry({ parameters, resume: run.id })
-            )
+          ? button('run-resume', 'Resume from failure', () => {
+              request.start({ parameters, resume: run.id }, run.id);
+            })
           : null}
       </div>
+      {request.feedback}
       <RequestError refused={refused} />
     </>
   );

@@ -6,6 +6,7 @@ import {
   type JupyterFrontEndPlugin
 } from '@jupyterlab/application';
 import { ICommandPalette } from '@jupyterlab/apputils';
+import type { NotebookPanel } from '@jupyterlab/notebook';
 import { LabIcon } from '@jupyterlab/ui-components';
 import { SCHEDULING } from '../../../canvas/host.js';
 import { OPENING } from '../canvas/notebookLinks.js';
@@ -48,7 +49,8 @@ const jobsPlugin: JupyterFrontEndPlugin<void> = {
     const store = new JobsStore(
       new Api(app.serviceManager.serverSettings),
       path => void app.commands.execute('docmanager:open', { path }),
-      path => saveIfChanged(app, path)
+      path => saveIfChanged(app, path),
+      (path, cell) => tagParameters(app, path, cell)
     );
     const panel = new SidePanel({
       id: 'vgd-jobs',
@@ -113,6 +115,25 @@ const jobsPlugin: JupyterFrontEndPlugin<void> = {
     });
   }
 };
+
+/** Goes through the editor, so that an open notebook has no conflict with its file. */
+async function tagParameters(app: JupyterFrontEnd, path: string, index: number): Promise<void> {
+  const opened: unknown = await app.commands.execute('docmanager:open', {
+    path,
+    factory: 'Notebook'
+  });
+  const { context, content } = opened as NotebookPanel;
+  await context.ready;
+  // the index is that of the saved file
+  const saved = await app.serviceManager.contents.get(path, { type: 'notebook', content: true });
+  const { source } = (saved.content as { cells: { source: string }[] }).cells[index] ?? {};
+  const cell = [...context.model.cells].find(each => each.sharedModel.getSource() === source);
+  if (!cell) throw new Error(`${path} has unsaved changes. Save it, and try again.`);
+  const tags = (cell.getMetadata('tags') as string[] | undefined) ?? [];
+  cell.setMetadata('tags', [...new Set([...tags, 'parameters'])]);
+  content.activeCellIndex = [...context.model.cells].indexOf(cell);
+  await saveIfChanged(app, path);
+}
 
 function pathOf(app: JupyterFrontEnd, args: Readonly<Record<string, unknown>>): string {
   if (typeof args['path'] === 'string') return args['path'];

@@ -34,11 +34,13 @@ export class JobsStore extends SideStore<JobsFacts> {
   /**
    * @param open Opens a file of the server.
    * @param save Saves a file if it is open with changes.
+   * @param tag Tags a notebook's cell `parameters`, and saves it.
    */
   constructor(
     api: Requests,
     readonly open: (path: string) => void,
-    private readonly save?: (path: string) => Promise<void>
+    private readonly save?: (path: string) => Promise<void>,
+    readonly tag?: (path: string, cell: number) => Promise<void>
   ) {
     super(api, { jobs: [], draft: null }, async get => ({
       jobs: parseJobs(await get(['jobs']))
@@ -66,7 +68,7 @@ export class JobsStore extends SideStore<JobsFacts> {
 
   /** A store of the same jobs, which polls while another panel is visible. */
   twin(): JobsStore {
-    return new JobsStore(this.api, this.open, this.save);
+    return new JobsStore(this.api, this.open, this.save, this.tag);
   }
 
   /** Opens the form of a new job for a notebook or a flow. */

@@ -26,6 +26,7 @@ const SERVER_FIELDS = new Set([
   'unapproved',
   'watermarks',
   'waiting',
+  'headline',
   'next_run',
   'last_run'
 ]);
@@ -76,6 +77,11 @@ export function undeliveredText(run: JobRun | null | undefined): string {
   return Object.entries(run?.undelivered ?? {})
     .map(([to, problem]) => `Notification to ${to}: ${problem}`)
     .join('\n');
+}
+
+/** The time that a run is for, in milliseconds. */
+export function dueMoment(run: JobRun): number {
+  return Date.parse(run.due_time ?? '') || run.scheduled * 1000;
 }
 
 /** The duration in seconds; 0 if the run has not finished or never started. */

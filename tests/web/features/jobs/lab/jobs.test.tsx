@@ -191,6 +191,22 @@ describe('the panel of jobs', () => {
     expect(changes()).toEqual([['POST', ['jobs', 'j1', 'runs'], body]]);
   });
 
+  it('appends for a day again only after a confirmation', async () => {
+    await show({ 'POST jobs/j1/runs': new ApiError('It has already appended.', 409, []) });
+    for (const id of ['job-daily-open', 'run-now']) await press(id);
+    expect(screen.getByRole('alert').textContent).toBe('It has already appended.');
+    await press('retry-yes');
+    expect(changes().at(-1)).toEqual(['POST', ['jobs', 'j1', 'runs'], { append_again: true }]);
+  });
+
+  it('shows the state of a backfill instead of that of its last day', async () => {
+    const headline = { state: 'failed', text: 'Backfill: 1 failed, 6 succeeded' };
+    const job = { ...JOB, headline, last_run: { ...RUN, state: 'succeeded' } };
+    await show({ 'GET jobs': { jobs: [job] } });
+    expect(screen.getByTestId('job-daily').dataset['state']).toBe('failed');
+    expect(screen.getByTestId('job-headline').textContent).toBe(headline.text);
+  });
+
   it('says that a successful run was interrupted', async () => {
     const run = { ...RUN, state: 'succeeded', error: '', interruption: 'The server stopped.' };
     await show({

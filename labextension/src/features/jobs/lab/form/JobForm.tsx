@@ -48,7 +48,8 @@ export function JobForm({ draft }: { readonly draft: Draft }): JSX.Element {
   const [space, setSpace] = useState('');
   const [busy, setBusy] = useState(false);
   const [refused, setRefused] = useState('');
-  const { parameters, proposedName } = useTarget(textOf(entered['target']));
+  const [fileVersion, setFileVersion] = useState(0);
+  const { parameters, proposedName } = useTarget(textOf(entered['target']), fileVersion);
   const [isNamed, setNamed] = useState(!isNew || Boolean(draft.plan['name']));
   const plan = useMemo<JsonObject>(
     () => (isNamed || !proposedName ? entered : { ...entered, name: proposedName }),
@@ -58,7 +59,7 @@ export function JobForm({ draft }: { readonly draft: Draft }): JSX.Element {
     () => withoutUnused(withTypedValues(plan, draft.plan, parameters)),
     [plan, draft, parameters]
   );
-  const { checked, failure } = useChecked(typed);
+  const { checked, failure } = useChecked(typed, fileVersion);
   const formState = useMemo<JobFormState>(() => {
     // do not report a missing file before the user has entered one
     const findings = new Map(
@@ -81,6 +82,18 @@ export function JobForm({ draft }: { readonly draft: Draft }): JSX.Element {
   }, []);
   const close = (): void => {
     store.edit(null);
+  };
+  const cellToTag = checked?.cell_to_tag ?? null;
+  const tag = async (cell: number): Promise<void> => {
+    setBusy(true);
+    try {
+      await store.tag?.(textOf(plan['target']), cell);
+      setRefused('');
+      setFileVersion(fileVersion + 1);
+    } catch (error) {
+      setRefused(reasonOf(error));
+    }
+    setBusy(false);
   };
   const save = async (): Promise<void> => {
     setBusy(true);
@@ -146,6 +159,17 @@ export function JobForm({ draft }: { readonly draft: Draft }): JSX.Element {
           that is set. “Latest report” opens the newest.
         </p>
         <ParameterFields />
+        {cellToTag !== null && store.tag ? (
+          <button
+            type="button"
+            className="vgd-button"
+            disabled={busy}
+            data-testid="job-tag-cell"
+            onClick={() => void tag(cellToTag)}
+          >
+            Tag cell {cellToTag + 1} “parameters”
+          </button>
+        ) : null}
         <TriggerFields when={checked?.when ?? ''} next={checked?.next ?? []} />
         <InterruptRow
           value={textOf(plan['on_interrupt'])}

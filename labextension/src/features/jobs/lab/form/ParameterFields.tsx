@@ -38,7 +38,7 @@ export function BuiltInParameters(): JSX.Element {
 }
 
 export function ParameterFields(): JSX.Element {
-  const { plan, parameters, warnings, set } = usePlan();
+  const { plan, parameters, warnings, findings, set } = usePlan();
   const isNotebook = textOf(plan['target']).endsWith('.ipynb');
   const own = parameters.filter(each => !isBuiltIn(plan, each));
   const remarks = warnings.map(warning => (
@@ -51,6 +51,7 @@ export function ParameterFields(): JSX.Element {
   const values = Object.entries(objectOf(plan['parameters']));
   const declared = values.filter(([name]) => names.has(name));
   const further = values.filter(([name]) => !names.has(name));
+  const problems = further.flatMap(([name]) => findings.get(`parameters.${name}`) ?? []);
   return (
     <fieldset className="vgd-job-part">
       <legend>Parameters</legend>
@@ -63,7 +64,7 @@ export function ParameterFields(): JSX.Element {
           about="Parameters that are not defined in the cell tagged “parameters”."
           testId="job-further"
           value={Object.fromEntries(further.map(([name, value]) => [name, typedText(value)]))}
-          finding={warnings.length > 0 ? warnings.join(' ') : undefined}
+          finding={(problems.length > 0 ? problems : warnings).join(' ') || undefined}
           onChange={pairs => {
             set('parameters', { ...Object.fromEntries(declared), ...pairs });
           }}
@@ -121,7 +122,7 @@ interface Target {
 const UNKNOWN_TARGET: Target = { parameters: [], proposedName: '' };
 
 /** Loads a file's parameters; empty if the file does not exist. */
-export function useTarget(target: string): Target {
+export function useTarget(target: string, fileVersion: number): Target {
   const { api } = useJobsStore();
   const [facts, setFacts] = useState(UNKNOWN_TARGET);
   useEffect(() => {
@@ -141,6 +142,7 @@ export function useTarget(target: string): Target {
     return () => {
       isCanceled = true;
     };
-  }, [api, target]);
+    // oxlint-disable-next-line react-hooks/exhaustive-deps -- the result depends on the file too
+  }, [api, target, fileVersion]);
   return facts;
 }

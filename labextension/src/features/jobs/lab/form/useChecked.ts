@@ -10,7 +10,10 @@ import { useJobsStore } from '../store.js';
 const PAUSE_MS = 250;
 
 /** Returns the latest validation result (null before the first) and any request error. */
-export function useChecked(plan: JsonObject): { checked: Checked | null; failure: string } {
+export function useChecked(
+  plan: JsonObject,
+  fileVersion: number
+): { checked: Checked | null; failure: string } {
   const { api } = useJobsStore();
   const [checked, setChecked] = useState<Checked | null>(null);
   const [failure, setFailure] = useState('');
@@ -32,6 +35,7 @@ export function useChecked(plan: JsonObject): { checked: Checked | null; failure
       isCanceled = true;
       clearTimeout(timer);
     };
-  }, [api, plan]);
+    // oxlint-disable-next-line react-hooks/exhaustive-deps -- the result depends on the file too
+  }, [api, plan, fileVersion]);
   return { checked, failure };
 }
