@@ -165,3 +165,10 @@ def test_a_step_that_is_added_after_a_run_fails_too():
 
     with pytest.raises(FlowError, match="only because rows have no match"):
         by_quarter(gaps).output()
+
+
+def test_such_a_sum_is_not_exported_to_pandas():
+    with pytest.raises(FlowError, match='only because rows have no match in "budgets"'):
+        REFUSED["steps between"](join(name="budgets")).flow.to_python("pandas")
+
+    assert "def " in SILENT["remedy"](join()).flow.to_python("pandas")

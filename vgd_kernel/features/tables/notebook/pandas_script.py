@@ -29,6 +29,7 @@ from vgd_kernel.features.tables.nodes.read_table import ReadTable
 from vgd_kernel.features.tables.nodes.write_table import WriteTable
 from vgd_kernel.features.tables.notebook.script_layout import PandasScript
 from vgd_kernel.features.tables.steps.frames import rows_code, to_frame
+from vgd_kernel.features.tables.steps.gap_notes import NEW_JOIN, Gaps
 from vgd_kernel.features.tables.steps.step import TableStep, inputs_of
 from vgd_kernel.features.tables.steps.table import PandasCode, Table, WritesPandas
 from vgd_kernel.model import FlowDocument, Registry
@@ -201,6 +202,7 @@ class _Script:
         self._parameters: list[str] = []
         self._shown: dict[str, str] = {}
         self._results: dict[str, None] = {}
+        self._gaps: list[tuple[Table, Gaps]] = []
         self._workbooks: set[PurePath] = set()
         self._left_out: list[str] = []
         self._has_report = self._lacks_example = False
@@ -312,7 +314,20 @@ class _Script:
             code = config.to_pandas(tables, name, group_key(node.id, self._plan.sender_configs))
         else:
             code = config.to_pandas(tables, name)
-        return self._take(node, code, tables[0] if code.hands_on else Table(name, code.frame))
+        result = tables[0] if code.hands_on else Table(name, code.frame)
+        if isinstance(config, TableStep) and code.frame is not None and not code.hands_on:
+            self._check_sums(node, config, tables, result)
+        return self._take(node, code, result)
+
+    def _check_sums(
+        self, node: NodePlan, step: TableStep, tables: Sequence[Table], result: Table
+    ) -> None:
+        """Refuse a sum that is 0 for lack of a match, as a run does. The script cannot tell."""
+        gaps = [next((gap for x, gap in self._gaps if x is table), {}) for table in tables]
+        if any(gaps) or inputs_of(step).is_second:
+            _, after = step.compute_with_gaps([table.frame for table in tables], gaps)
+            own = node.id, node.label
+            self._gaps.append((result, {own if x == NEW_JOIN else x: after[x] for x in after}))
 
     def _take(self, node: NodePlan, code: PandasCode, result: Table) -> Table:
         self._lines += code.lines
