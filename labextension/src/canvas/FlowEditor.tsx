@@ -46,6 +46,7 @@ import { Messages } from './Notices.js';
 import { PalettePanel } from './PalettePanel.js';
 import { SendMessage } from './watch/SendMessage.js';
 import { PausedBanner } from './watch/PausedBanner.js';
+import { RunCounts } from './RunState.js';
 import { handleKey } from './shortcuts.js';
 import { Sidebar } from './Sidebar.js';
 import { Memoized } from './stable.js';
@@ -133,7 +134,7 @@ function Inner(props: FlowEditorProps): JSX.Element {
   const root = useRef<HTMLDivElement>(null);
   useDirection(root, store, host);
   useLongPress(root);
-  useFocusRecovery(root);
+  const focusHandlers = useFocusRecovery(root);
   const tab = currentTab(snapshot.entries, ui.tab);
   const graph = useGraph(store, snapshot, palette, tab);
   graph.guides.enabled = ui.guides;
@@ -220,9 +221,11 @@ function Inner(props: FlowEditorProps): JSX.Element {
             if (event.key === 'Escape') focusAfter(event.target as Element, root.current);
           }
           if (used || (host.keepKeys && !HELD.has(event.key))) event.stopPropagation();
-          if (!used && host.keepKeys) offerKey(event.nativeEvent);
+          const isKept = (event.target as Element).closest('[data-lm-suppress-shortcuts]');
+          if (!used && isKept) offerKey(event.nativeEvent);
         }}
         {...clipboard}
+        {...focusHandlers}
         onPointerDown={event => {
           const target = event.target as Element;
           if (target.closest('.vgd-stage') && !target.closest('.react-flow__node, .vgd-chooser')) {
@@ -247,6 +250,7 @@ function Inner(props: FlowEditorProps): JSX.Element {
             <Stage graph={graph} dark={dark} starters={props.starters} />
             <Memoized when={settled}>
               <ViewTools />
+              {hasOneBar && !props.bar ? <RunCounts /> : null}
             </Memoized>
             {view.comparing?.of === 'code' ? (
               <ChangesComparison compared={view.comparing} dark={dark} />

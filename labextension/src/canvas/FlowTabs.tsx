@@ -75,18 +75,18 @@ export function FlowTabs({ isFloating }: { readonly isFloating: boolean }): JSX.
         <Icon name="down" size={13} />
       </button>
       <span className="vgd-spring" />
-      {isFloating ? null : <FlowState />}
+      {isFloating ? null : <FlowState hasCounts />}
     </div>
   );
 }
 
-export function FlowState(): JSX.Element {
+export function FlowState({ hasCounts = false }): JSX.Element {
   return (
     <>
       <ChangesBar />
       <EngineBadge />
       <FreshnessNote />
-      <RunState />
+      <RunState hasCounts={hasCounts} />
     </>
   );
 }

@@ -76,14 +76,21 @@ function Status({ id, status }: { id: string; status: NodeStatus }): JSX.Element
   );
 }
 
+/** An ellipsis hides a box whole, so 57 is never cut to 5. */
+function withWholeNumbers(text: string): ReactNode {
+  return text
+    .split(/(\d[\d,.]*\d)/)
+    .map((part, at) => (at % 2 === 1 ? <data key={at}>{part}</data> : part));
+}
+
 function withHighlight({ text, highlight }: NodeStatus): ReactNode {
   const start = highlight ? text.indexOf(highlight) : -1;
-  if (!highlight || start < 0) return text;
+  if (!highlight || start < 0) return withWholeNumbers(text);
   return (
     <>
-      {text.slice(0, start)}
-      <mark>{highlight}</mark>
-      {text.slice(start + highlight.length)}
+      {withWholeNumbers(text.slice(0, start))}
+      <mark>{withWholeNumbers(highlight)}</mark>
+      {withWholeNumbers(text.slice(start + highlight.length))}
     </>
   );
 }

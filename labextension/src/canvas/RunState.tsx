@@ -39,40 +39,16 @@ function Highlights(): JSX.Element | null {
   );
 }
 
-export function RunState(): JSX.Element | null {
+/** The buttons that count a run's problems. Without a tab bar, they lie over the stage. */
+export function RunCounts(): JSX.Element {
   const { live, ui, actions, store, palette } = useEditor();
-  const { running, waits, degraded, where, message, problems, edited } = useLive(
-    live,
-    view => view.state(),
-    'state'
-  );
-  const errors = causesOf(problems).filter(({ severity }) => severity === 'error').length;
+  const errors = useErrorCount();
   const [failed, ...moreFailed] = useLive(live, view => view.failures(), 'failures').keys();
   const culprit = failed === undefined ? undefined : store.getSnapshot().byId.get(failed);
   const who = culprit ? `“${nodeLabel(culprit, palette.get(culprit.type))}”` : '1 node';
-  const verdict = useLive(live, view => view.verdict(), 'state');
   const [warned, ...moreWarned] = useWarnedNodes();
-  const place = where === 'deployment' ? 'Deployed' : 'Running';
-  // a refusal repeats the problems, which the Problems panel already lists
-  const refused = !degraded && problems.some(problem => message.includes(problem.text));
-  const status = refused ? 'Not started' : message;
-  const state = verdict?.text ?? (running && !status ? place : '');
-  const text = [state, status, running && edited ? 'modified' : ''].filter(Boolean).join(' · ');
-  // a failure that neither button explains, such as a step that still waits
-  const reason = errors === 0 && failed === undefined ? verdict?.reason : '';
-  if (!text && errors === 0 && failed === undefined) return null;
   return (
-    <span
-      className="vgd-run-state"
-      data-running={waits ? 'waiting' : degraded ? 'degraded' : running}
-      data-testid="run-state"
-      data-failed={refused || failed !== undefined || errors > 0 || Boolean(verdict?.reason)}
-      data-verdict={verdict?.state}
-      role="status"
-      title={[verdict?.text, status, verdict?.reason].filter(Boolean).join('\n')}
-    >
-      <i className="vgd-dot" />
-      <span>{reason ? `${text} · ${reason}` : text}</span>
+    <div className="vgd-run-counts">
       {errors > 0 ? (
         <button
           type="button"
@@ -110,6 +86,47 @@ export function RunState(): JSX.Element | null {
           {moreFailed.length === 0 ? `${who} failed` : `${moreFailed.length + 1} nodes failed`}
         </button>
       )}
+    </div>
+  );
+}
+
+function useErrorCount(): number {
+  const { problems } = useLive(useEditor().live, view => view.state(), 'state');
+  return causesOf(problems).filter(({ severity }) => severity === 'error').length;
+}
+
+export function RunState({ hasCounts }: { readonly hasCounts: boolean }): JSX.Element | null {
+  const { live } = useEditor();
+  const { running, waits, degraded, where, message, problems, edited } = useLive(
+    live,
+    view => view.state(),
+    'state'
+  );
+  const errors = useErrorCount();
+  const [failed] = useLive(live, view => view.failures(), 'failures').keys();
+  const verdict = useLive(live, view => view.verdict(), 'state');
+  const place = where === 'deployment' ? 'Deployed' : 'Running';
+  // a refusal repeats the problems, which the Problems panel already lists
+  const refused = !degraded && problems.some(problem => message.includes(problem.text));
+  const status = refused ? 'Not started' : message;
+  const state = verdict?.text ?? (running && !status ? place : '');
+  const text = [state, status, running && edited ? 'modified' : ''].filter(Boolean).join(' · ');
+  // a failure that neither button explains, such as a step that still waits
+  const reason = errors === 0 && failed === undefined ? verdict?.reason : '';
+  if (!text && errors === 0 && failed === undefined) return null;
+  return (
+    <span
+      className="vgd-run-state"
+      data-running={waits ? 'waiting' : degraded ? 'degraded' : running}
+      data-testid="run-state"
+      data-failed={refused || failed !== undefined || errors > 0 || Boolean(verdict?.reason)}
+      data-verdict={verdict?.state}
+      role="status"
+      title={[verdict?.text, status, verdict?.reason].filter(Boolean).join('\n')}
+    >
+      <i className="vgd-dot" />
+      {hasCounts ? <RunCounts /> : null}
+      <span>{reason ? `${text} · ${reason}` : text}</span>
     </span>
   );
 }

@@ -1,6 +1,6 @@
 /** Returns the focus to the editor when the focused element is removed, so shortcuts still work. */
 
-import { useEffect, useRef, type RefObject } from 'react';
+import { useEffect, useRef, type DOMAttributes, type FocusEvent, type RefObject } from 'react';
 import { flushSync } from 'react-dom';
 import { focusedElement } from './shadowDom.js';
 
@@ -25,27 +25,40 @@ export function focusAfter(element: Element, root: HTMLElement | null): void {
   (node instanceof HTMLElement ? node : root)?.focus({ preventScroll: true });
 }
 
-/** Focuses the editor when its focused element has left the page. */
-export function useFocusRecovery(root: RefObject<HTMLElement>): void {
-  const last = useRef<Element | null>(null);
-  useEffect(() => {
-    const controller = new AbortController();
-    root.current?.addEventListener(
-      'focusin',
-      event => {
-        last.current = event.target as Element;
-      },
-      { signal: controller.signal }
-    );
-    return () => {
-      controller.abort();
+/**
+ * Refocuses the editor when its focused element is removed or disabled, also in the host's table
+ * panel. Returns the handlers for its root.
+ */
+export function useFocusRecovery(root: RefObject<HTMLElement>): DOMAttributes<Element> {
+  const observer = useRef<MutationObserver>();
+  useEffect(() => () => observer.current?.disconnect(), []);
+  const onFocus = ({ target }: FocusEvent): void => {
+    observer.current?.disconnect();
+    const editor = target.closest('.vgd-editor');
+    if (!editor || target === root.current) return;
+    // in a table, arrows and Delete must not begin to act on the selected node
+    const isInData = target.closest('.vgd-data') !== null;
+    const recover = (): void => {
+      const focused = focusedElement();
+      const isUsable = target.isConnected && !target.matches(':disabled');
+      if (isUsable && focused === target) return;
+      own.disconnect();
+      if (isUsable || (focused !== document.body && focused !== target)) return;
+      const data = isInData && editor.isConnected && editor.querySelector('.vgd-data');
+      if (data instanceof HTMLElement) data.focus({ preventScroll: true });
+      else focusAfter(target, root.current);
     };
-  }, [root]);
-  // runs after every render, when removed elements can be detected
-  useEffect(() => {
-    if (last.current?.isConnected !== false || focusedElement() !== document.body) return;
-    const removed = last.current;
-    last.current = null;
-    focusAfter(removed, root.current);
-  });
+    // a form's observer comes first, since it may refocus a field
+    const own = new MutationObserver(() => {
+      queueMicrotask(recover);
+    });
+    const changes = { childList: true, subtree: true, attributeFilter: ['disabled'] };
+    own.observe(editor.parentNode ?? editor, changes);
+    observer.current = own;
+  };
+  // a menu that closes as the focus moves on must not take it back
+  const onBlur = ({ relatedTarget }: FocusEvent): void => {
+    if (relatedTarget) observer.current?.disconnect();
+  };
+  return { onFocus, onBlur };
 }

@@ -110,7 +110,7 @@ export class FlowSession {
     const sync = syncFlow(model, this.doc, signal, {
       lacksPalette: () => this.palette.size === 0,
       onContact: () => {
-        this.live.setBanner('');
+        if ([AWAY, GONE].includes(this.live.banner())) this.live.setBanner('');
         this.enter('live');
       },
       onLost: this.onLost,

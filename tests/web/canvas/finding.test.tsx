@@ -61,7 +61,7 @@ const press = (...keys: string[]): void => {
 describe('the list of problems', () => {
   it('tells each cause once and leads to its node, on any tab, or to its form', () => {
     show();
-    expect(screen.getByTestId('run-state').textContent).toBe('Not started3 problems');
+    expect(screen.getByTestId('run-state').textContent).toBe('3 problemsNot started');
     fireEvent.click(screen.getByText('3 problems'));
     const list = screen.getByTestId('problems-panel');
     expect(
