@@ -9,6 +9,8 @@ export interface Label {
   readonly text: string;
   /** Path of a field to the values that it may have. */
   readonly when: Readonly<Record<string, readonly Json[]>>;
+  /** Path of a field to a regular expression with placeholders, which must match from its start. */
+  readonly matches?: Readonly<Record<string, unknown>>;
 }
 
 const MAX_LENGTH = 32;
@@ -16,7 +18,8 @@ const PLACEHOLDER = /\{(-?)([\w.]+)(?::(\d+))?\}/g;
 
 export function parseLabels(data: unknown): readonly Label[] {
   if (!Array.isArray(data)) return [];
-  return data.filter(isObject).map(({ text, when }) => ({
+  return data.filter(isObject).map(({ text, when, matches }) => ({
+    ...(isObject(matches) && { matches }),
     text: textOf(text),
     when: isObject(when) ? (when as Label['when']) : {}
   }));
@@ -64,11 +67,17 @@ export function firstOf(labels: readonly Label[], config: Entry): string {
   return '';
 }
 
-function textFor({ text, when }: Label, config: Entry): string | null {
+function textFor({ text, when, matches = {} }: Label, config: Entry): string | null {
   const holds = Object.entries(when).every(([path, values]) =>
     values.includes((at(config, path) ?? null) as Json)
   );
-  if (!holds) return null;
+  const escaped = (_: string, _sign: string, path: string): string =>
+    fieldText(at(config, path), false).replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+  const fits = ([path, pattern]: [string, unknown]): boolean =>
+    new RegExp(textOf(pattern).replace(PLACEHOLDER, escaped), 'y').test(
+      fieldText(at(config, path), false)
+    );
+  if (!holds || !Object.entries(matches).every(fits)) return null;
   const places = [...text.matchAll(PLACEHOLDER)];
   if (places.some(([, sign, path = '']) => fieldText(at(config, path), sign !== '') === ''))
     return null;

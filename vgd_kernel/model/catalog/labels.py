@@ -35,15 +35,22 @@ class Label:
     Attributes:
         text: The template; see the module docstring for the syntax.
         when: Maps field paths to the values for which the label applies.
+        matches: Maps field paths to a regular expression that must match from their start, in
+            both Python and JavaScript. A placeholder in it matches that field's text.
     """
 
     text: str
     when: Mapping[str, Sequence[Any]] = field(default_factory=dict)
+    matches: Mapping[str, str] = field(default_factory=dict)
 
     def of(self, raw: Mapping[str, Any]) -> str | None:
         """Return the text for a config, None when it does not apply."""
         if any(_at(raw, path) not in values for path, values in self.when.items()):
             return None
+        for path, template in self.matches.items():
+            pattern = _PLACE.sub(lambda place: re.escape(_shown(_at(raw, place[2]), "")), template)
+            if not re.match(pattern, _shown(_at(raw, path), ""), re.ASCII):
+                return None
         texts = [_shown(_at(raw, path), sign) for sign, path, _ in _PLACE.findall(self.text)]
         if not all(texts):
             return None
@@ -56,7 +63,8 @@ class Label:
 
     def to_json(self) -> dict[str, Any]:
         """Return the label as JSON data."""
-        return {"text": self.text, "when": {path: list(v) for path, v in self.when.items()}}
+        data = {"text": self.text, "when": {path: list(v) for path, v in self.when.items()}}
+        return data | {"matches": dict(self.matches)} if self.matches else data
 
 
 def first_of(labels: Iterable[Label], raw: Mapping[str, Any]) -> str:

@@ -20,6 +20,18 @@ from vgd_kernel.model import Label, Phrase, Rows, text_field
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
 
+_FORMULA = {"mode": ["expression"]}
+_CASES = {
+    "lowercase": r"lower|str\.to_lowercase",
+    "uppercase": r"upper|str\.to_uppercase",
+    "capitalize": r"str\.to_titlecase",
+}
+_USES_COLUMN = (
+    r"""(?:"[^"]*"|'[^']*'|`[^`]*`|[^"'`])*?"""
+    r"(?:`{column}`|(?<![\w.\x80-\uffff]){column}(?![\w.(\x80-\uffff]))"
+)
+"""A formula that has the new column's name outside of strings and of other names."""
+
 _CALCULATES = {"mode": ["calculate"]}
 _HOW_TO_ADD = (
     'Give the new column a value, as in add_column(total=col("a") * 2). The arguments name, id and '
@@ -133,7 +145,19 @@ class AddColumn(TableStep):
             "case when",
         ),
         best_for=("formula", "if"),
-        labels=(Label("add {column}"),),
+        labels=(
+            *(
+                Label(
+                    f"{verb} {{column}}",
+                    _FORMULA,
+                    {"expression": rf"(?:{calls})\(`?{{column}}`?\)$"},
+                )
+                for verb, calls in _CASES.items()
+            ),
+            Label("change {column}", _FORMULA, {"expression": _USES_COLUMN}),
+            Label("change {column}", _CALCULATES, {"left": "{column}$"}),
+            Label("add {column}"),
+        ),
         form={
             "column": hint(),
             "left": hint(widget="column", when=_CALCULATES, half=True),
