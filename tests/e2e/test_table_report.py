@@ -149,7 +149,7 @@ def build_report(user: User, name: str) -> tuple[Locator, Locator]:
     expect(user.size).to_have_text("6 rows, 4 columns")
     expect(user.field("separator")).to_contain_text("Detected: semicolon")
     expect(user.field("decimal")).to_contain_text("Detected: comma")
-    expect(preview.get_by_role("gridcell", name="1250.5")).to_be_visible()
+    expect(preview.get_by_role("gridcell", name="1,250.5")).to_be_visible()
     expect(preview.get_by_role("columnheader").filter(has_text="distinct")).to_have_count(4)
     picture(page, "report-read")
     user.form.get_by_test_id("section-Running").click()
@@ -168,7 +168,7 @@ def build_report(user: User, name: str) -> tuple[Locator, Locator]:
     grouped = user.add_next("summarize")
     user.field("by").get_by_text("Filiale").click()
     user.choose("summaries.0.column", "Preis")
-    expect(preview.get_by_role("gridcell", name="1350.25")).to_be_visible()
+    expect(preview.get_by_role("gridcell", name="1,350.25")).to_be_visible()
     picture(page, "report-group")
     return grouped, user.add_next("report")
 

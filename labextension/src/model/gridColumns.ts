@@ -58,7 +58,7 @@ export interface PlacedColumn {
 
 /** The characters before the decimal point. Null for other forms, such as `1e-09` and `inf`. */
 export const wholeLength = (text: string): number | null =>
-  /^-?\d+(?=(\.\d+)?$)/.exec(text)?.[0].length ?? null;
+  /^-?\d+(,\d{3})*(?=(\.\d+)?$)/.exec(text)?.[0].length ?? null;
 
 export function extended(extent: Extent, text: string): Extent {
   const whole = wholeLength(text);

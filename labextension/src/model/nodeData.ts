@@ -55,6 +55,8 @@ export interface TableColumn {
   readonly type_name?: string;
   /** It is text that steps can sum, such as prices with a bad cell among them. */
   readonly has_amounts?: boolean;
+  /** Its numbers are shown with thousands separators. */
+  readonly has_separators?: boolean;
   readonly kind: string;
   readonly is_index: boolean;
 }

@@ -141,6 +141,30 @@ describe('the grid', () => {
     expect(asked('data.cells')).toEqual([]);
   });
 
+  it('copies a wide selection in pages that the kernel accepts', async () => {
+    const grid = await show({ 'data.cells': () => ({ cells: [] }) });
+    fireEvent.pointerDown(screen.getByText('0.5'));
+    for (let row = 1; row < 100; row += 1) {
+      fireEvent.keyDown(grid, { key: 'ArrowDown', shiftKey: true });
+    }
+    fireEvent.keyDown(grid, { key: 'ArrowRight', shiftKey: true, ctrlKey: true });
+    fireEvent.keyDown(grid, { key: 'c', ctrlKey: true });
+    await waitFor(() => {
+      expect(asked('data.cells').map(args => args?.['count'])).toEqual([66, 34]);
+    });
+  });
+
+  it('separates thousands, and gives a command the plain value', async () => {
+    const columns = SHAPE.columns.map(column => ({ ...column, has_separators: true }));
+    await show({
+      'data.table': () => ({ ...SHAPE, columns }),
+      'data.rows': () => ({ total: 1, labels: ['0'], cells: [['5033330.6', 'x']] })
+    });
+    fireEvent.contextMenu(screen.getByText('5,033,330.6'));
+    fireEvent.click(screen.getByText('Take'));
+    expect(values).toMatchObject([{ text: '5033330.6' }]);
+  });
+
   it('lets a viewer freeze and select, but offers no step', async () => {
     const grid = await show({ 'data.sum': () => ({ numbers: ROWS }) }, true);
     fireEvent.click(bar(1));

@@ -20,7 +20,7 @@ Secrets are redacted in all answers.
 """
 
 import asyncio
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Protocol
 
@@ -32,7 +32,14 @@ from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.message import READ_FROM, Message
 from vgd_kernel.services.inspection import value_requests
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
-from vgd_kernel.services.inspection.table_view import TOP_VALUES, DeferredView, TableView, is_table
+from vgd_kernel.services.inspection.table_view import (
+    TOP_VALUES,
+    DeferredView,
+    RoleOf,
+    TableView,
+    is_table,
+    unknown_role,
+)
 from vgd_kernel.toolkit.security.redaction import redact
 from vgd_kernel.toolkit.values.deferred import Deferred, computed
 from vgd_kernel.toolkit.values.preview import picture_type, preview
@@ -187,12 +194,14 @@ class DataQuestions:
 
     Attributes:
         computed: Further tables that the questions about tables can address, by their ``ref``.
+        roles_of: Returns the roles of the columns that a node sends.
     """
 
     def __init__(self, source: DataSource) -> None:
         """Take the source; it is called on the loop, and tables are processed in a thread."""
         self._source = source
         self.computed: dict[str, ComputedTable] = {}
+        self.roles_of: Callable[[str], RoleOf] = lambda node: unknown_role
 
     def questions(self) -> Mapping[str, Ask]:
         return {
@@ -250,13 +259,16 @@ class DataQuestions:
         return DeferredView(payload) if isinstance(payload, Deferred) else TableView(payload)
 
     async def _table(self, node: str, ref: str) -> dict[str, Any]:
+        sender = ""
         if ref in self.computed:
             jumps, is_cut = self.computed[ref].jumps, self.computed[ref].is_cut
         else:
             message, (sender, _) = self.find(node, ref), port_of(ref)
             jumps = message.jumps or jumps_of(sender or node, message.msg)
             is_cut = bool(message.omitted)
-        shape = await asyncio.to_thread(self.view(node, ref).describe)
+        shape = await asyncio.to_thread(
+            self.view(node, ref).describe, self.roles_of(sender or node)
+        )
         shape |= {"is_cut": True} if is_cut else {}
         return shape | ({"jumps": [list(jump) for jump in jumps]} if jumps else {})
 

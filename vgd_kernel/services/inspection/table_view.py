@@ -23,6 +23,7 @@ from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.toolkit.security.recognition import is_secret_name
 from vgd_kernel.toolkit.security.redaction import FOR_EDITORS, redact
 from vgd_kernel.toolkit.values.deferred import Deferred, is_deferred
+from vgd_kernel.toolkit.values.separators import NumberRole, has_separators
 from vgd_kernel.toolkit.values.table_values import type_name
 
 if TYPE_CHECKING:
@@ -56,6 +57,13 @@ _TIME_CHARS = frozenset("0123456789+-.: nat<>")
 _MISSING = {"NoneType": "None", "NaTType": "NaT", "NAType": "<NA>", "_Undefined": ""}
 
 T = TypeVar("T")
+
+RoleOf = Callable[[str], NumberRole]
+"""Returns the role of the column with a name."""
+
+
+def unknown_role(name: str) -> NumberRole:
+    return "unknown"
 
 
 def is_table(value: Any) -> bool:
@@ -115,10 +123,13 @@ class TableView:
     def _grid(self) -> _Grid:
         return _cache.get(self._table, ("grid",), partial(_Grid, self._table))
 
-    def describe(self) -> dict[str, Any]:
+    def describe(self, role_of: RoleOf = unknown_role) -> dict[str, Any]:
         """Return the number of ``rows``, and the ``columns`` with name, type and kind."""
         grid = self._grid
         columns = [grid.column(position).to_json() for position in range(grid.width)]
+        for position, column in enumerate(columns):
+            if grid.column(position).has_separators(column["name"], role_of(column["name"])):
+                column["has_separators"] = True
         return {"rows": len(grid.frame), "columns": columns}
 
     def rows(
@@ -226,8 +237,8 @@ class DeferredView(TableView):
     def __init__(self, table: Deferred) -> None:
         self._deferred = table
 
-    def describe(self) -> dict[str, Any]:
-        shape, rows = self.sample().describe(), self._deferred.measure()[0]
+    def describe(self, role_of: RoleOf = unknown_role) -> dict[str, Any]:
+        shape, rows = self.sample().describe(role_of), self._deferred.measure()[0]
         return shape | {"rows": rows} | ({"sample_rows": _PAGE_ROWS} if rows > _PAGE_ROWS else {})
 
     def sample(self) -> TableView:
@@ -364,6 +375,15 @@ class _Column:
             "is_index": self._is_index,
         }
 
+    def has_separators(self, name: str, role: NumberRole) -> bool:
+        if self._kind != "number":
+            return False
+        try:
+            sizes = abs(_without_missing(self._values.head(_PAGE_ROWS)).to_numpy(dtype=float))
+        except OverflowError:
+            return False
+        return has_separators(name, sizes, role, is_whole=bool((sizes.round() == sizes).all()))
+
     def _has_amounts(self) -> bool:
         """Return whether text is mostly like ``£4.10``, which steps sum despite a few bad cells."""
         sample = [value for value in self._values.head(50).tolist() if isinstance(value, str)]
@@ -394,6 +414,8 @@ class _Column:
         import numpy as np
         import pandas as pd
 
+        if self._kind == "number":  # as the grid shows it
+            search = re.sub(r"(?<=\d),(?=\d{3})", "", search)
         if self._values.dtype.kind in "iuf" and not _NUMBER_CHARS.issuperset(search):
             return False
         if self._values.dtype.kind == "M" and not _TIME_CHARS.issuperset(search):

@@ -120,7 +120,7 @@ function Body(props: GridProps & Shape): JSX.Element {
   const order = { sort: sort?.column ?? null, descending: sort?.descending ?? false };
   const inView = useRef<RowsView>([[0, 0], []]);
   const args = { node, ref: table, search: query.search, ...order };
-  const rows = useRows(args, () => inView.current);
+  const rows = useRows(args, columns, () => inView.current);
   const total = rows.total ?? props.rows;
 
   // The columns, and the part that is in view

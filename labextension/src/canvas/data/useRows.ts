@@ -3,8 +3,8 @@
 import { useEffect, useMemo, useReducer, useRef } from 'react';
 import type { JsonObject } from '../../model/entry.js';
 import { extended, NO_EXTENT, type Extent } from '../../model/gridColumns.js';
-import type { Span } from '../../model/gridSelection.js';
-import type { Cell } from '../../model/nodeData.js';
+import { groupedDigits, type Span } from '../../model/gridSelection.js';
+import type { Cell, TableColumn } from '../../model/nodeData.js';
 import { reasonOf } from '../../model/reason.js';
 import { useEditor } from '../context.js';
 
@@ -42,8 +42,10 @@ export interface Rows {
   before(row: number, column: number): Cell | null;
 }
 
-export const cellText = (cell: Cell): string =>
-  typeof cell === 'string' ? cell.replaceAll('\n', '↵') : 'empty';
+export function cellText(cell: Cell, column: TableColumn | undefined): string {
+  if (typeof cell !== 'string') return 'empty';
+  return column?.has_separators ? groupedDigits(cell) : cell.replaceAll('\n', '↵');
+}
 
 const blockOf = (row: number, column: number): string =>
   `${Math.floor(row / BLOCK_ROWS)}/${Math.floor(column / BLOCK_COLUMNS)}`;
@@ -54,7 +56,11 @@ const blockOf = (row: number, column: number): string =>
  * @param args The table, its sort order and the search.
  * @param view Returns the rows and columns in view, as of the last render.
  */
-export function useRows(args: JsonObject, view: () => RowsView): Rows {
+export function useRows(
+  args: JsonObject,
+  tableColumns: readonly TableColumn[],
+  view: () => RowsView
+): Rows {
   const { host } = useEditor();
   const text = JSON.stringify(args);
   const cache = useMemo(
@@ -89,9 +95,11 @@ export function useRows(args: JsonObject, view: () => RowsView): Rows {
         for (const [row, cells] of block.cells.entries()) {
           cells.forEach((cell, at) => {
             const before = block.before?.[row]?.[at] ?? null;
-            const shown = (before === null ? '' : `${cellText(before)} → `) + cellText(cell);
+            const texts = (before === null ? [cell] : [before, cell]).map(each =>
+              cellText(each, tableColumns[first + at])
+            );
             const extent = shared.extents.get(first + at) ?? NO_EXTENT;
-            shared.extents.set(first + at, extended(extent, shown));
+            shared.extents.set(first + at, extended(extent, texts.join(' → ')));
           });
         }
         cache.total = block.total;

@@ -285,3 +285,17 @@ def test_a_preview_has_the_remedies_and_rows_too(refused):
 def test_a_node_without_an_error_has_no_remedies(refused):
     assert refused.ask("data.refusal", node="read")["remedies"] == []
     assert refused.view("read", "refused")["ref"] == ""
+
+
+def test_the_grid_separates_the_thousands_of_amounts_but_not_of_keys(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("sales.csv").write_text("zip,year,units,price\n10115,2025,12000,1200.5\n")
+    flow = Flow()
+    flow.read_table("sales.csv", id="read").group_rows("zip", n=col("units").sum(), id="sum")
+    panel = Panel(flow)
+    panel.run()
+    for node, names in (("read", ["price"]), ("sum", ["n"])):
+        columns = panel.ask("data.table", node=node, ref=panel.ref(node))["columns"]
+        assert [each["name"] for each in columns if each.get("has_separators")] == names
+    assert panel.ask("data.rows", node="sum", ref=panel.ref("sum"), search="12,000")["total"] == 1
+    flow.stop()

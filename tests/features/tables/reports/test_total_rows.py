@@ -105,6 +105,21 @@ def test_the_run_warns_if_no_column_is_known_to_add_up():
     assert "Name the columns to add up" in warning
 
 
+@pytest.mark.parametrize(
+    ("steps", "total"),
+    [
+        (lambda sales: by_region(sales).plot("bar", x="region", y="revenue"), 7000.5),
+        (lambda sales: sales.plot("bar", x="region", y="revenue", summary="sum"), 7000.5),
+        (lambda sales: sales.plot("bar", x="region", summary="count"), 3),
+        (lambda sales: sales.plot("bar", x="region", y="revenue", summary="mean"), None),
+    ],
+)
+def test_a_total_row_follows_the_data_of_a_chart_that_adds_up(steps, total):
+    _, _, warnings = reported(steps, workbook="out.xlsx")
+    rows = dict(pd.read_excel("out.xlsx", engine="openpyxl").to_numpy())
+    assert (rows.get("Total"), len(warnings)) == (total, total is None)
+
+
 def section(table):
     report = Report(totals=True, totalColumns=["n"])
     return part_of(report, {"payload": table}, "", "").tiles[0].html

@@ -16,6 +16,7 @@ from vgd_kernel.settings import process_environment
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.canvas_backend import CanvasBackend
+    from vgd_kernel.services.inspection.table_view import RoleOf
 
 
 def attach(backend: CanvasBackend) -> None:
@@ -35,6 +36,13 @@ def attach(backend: CanvasBackend) -> None:
         lambda: flow.registry, last, process_environment, backend.secrets.inject, backend.services
     )
     backend.questions.add(tables.questions())
+
+    def roles_of(node: str) -> RoleOf:
+        from vgd_kernel.features.tables.inspection.number_roles import number_roles  # for a grid
+
+        return number_roles(flow.inspection.shown, node)
+
+    flow.inspection.data.roles_of = roles_of
 
     @cache
     def row_questions() -> Questions:

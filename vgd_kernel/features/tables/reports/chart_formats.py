@@ -4,12 +4,19 @@ Plotly takes the formats of d3, which are spelled like Python's.
 """
 
 import copy
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 from vgd_kernel.features.tables.charts.figure import Json, as_text
+from vgd_kernel.features.tables.reports.column_roles import ColumnRoles
 from vgd_kernel.features.tables.reports.number_texts import NumberStyle
-from vgd_kernel.features.tables.reports.workbook.chart_data import column_of_trace, items_of
+from vgd_kernel.features.tables.reports.workbook.chart_data import (
+    UnsupportedChartError,
+    chart_data,
+    column_of_trace,
+    items_of,
+    summary_of,
+)
 
 
 class _Numbers(NamedTuple):
@@ -28,6 +35,20 @@ class _Numbers(NamedTuple):
 def chart_columns(figure: Json) -> list[str]:
     """Return the numeric columns that a figure shows."""
     return [numbers.column for numbers in _numeric_arrays(figure)]
+
+
+def summed_columns(figure: Json, roles: ColumnRoles | None, chosen: Sequence[str]) -> list[str]:
+    """Return the columns that the total row adds up below a chart's data in a workbook."""
+    try:
+        data = chart_data(figure)
+    except UnsupportedChartError:
+        return []
+    names = list(dict.fromkeys(series.column for series in data.series))
+    if chosen:
+        return [name for name in names if name in chosen]
+    if summary := summary_of(data):
+        return names if summary in ("sum", "count") else []
+    return [name for name in names if roles and roles.of(name) == "sum"]
 
 
 def with_formats(figure: Json, style: NumberStyle) -> Json:

@@ -10,15 +10,15 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from graphlib import CycleError, TopologicalSorter
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any, Literal, Protocol
 
 from vgd_kernel.features.tables.formulas.parser import Syntax, parse
-from vgd_kernel.features.tables.steps.table import Table
+from vgd_kernel.features.tables.steps.table import Table, is_code_name
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError
 
 if TYPE_CHECKING:
-    from vgd_kernel.toolkit.runtime.platform_context import UpstreamNode
+    from vgd_kernel.toolkit.values.separators import NumberRole
 
 Role = Literal["sum", "amount", "measure", "key", "unknown"]
 """The rows of a sum add up to its total, as those of a count do. An amount is calculated from sums,
@@ -97,7 +97,26 @@ class ColumnRoles:
         return replace(self, by_name=by_name, others=_without_sum(self.others))
 
 
-def roles_by_node(upstream: Mapping[str, UpstreamNode]) -> dict[str, ColumnRoles]:
+def role_in_text(name: str, role: Role, *, is_single: bool = False) -> NumberRole:
+    """Return the role by which numbers are written. A message's only number is a measure."""
+    if role in ("measure", "unknown"):
+        return (
+            "measure" if (role == "measure" or is_single) and not is_code_name(name) else "unknown"
+        )
+    return "key" if role == "key" else "amount"
+
+
+class Step(Protocol):
+    """A node with the IDs of those that are wired to it."""
+
+    @property
+    def config(self) -> Any: ...
+
+    @property
+    def senders(self) -> Iterable[str]: ...
+
+
+def roles_by_node(upstream: Mapping[str, Step]) -> dict[str, ColumnRoles]:
     """Return the roles in the output of each node, by ID; there are none if the wires loop."""
     graph = {id: node.senders for id, node in upstream.items()}
     try:
@@ -125,7 +144,7 @@ def _output_roles(step: Any, inputs: Mapping[str, ColumnRoles]) -> ColumnRoles:
             return _pivoted(step, roles) if step.action == "pivot" else _unpivoted(step, roles)
         case "join tables" if step.how != "append":
             return _joined(step, inputs)
-        case "join tables" | "append tables":
+        case "join tables" | "append tables" | "plot":
             return roles
         case "select columns":
             return _selected(step, roles)

@@ -1,7 +1,6 @@
 """Formats the numbers of a report by their column's format, or else by its role."""
 
 import math
-import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from decimal import ROUND_HALF_UP, Decimal, localcontext
@@ -10,10 +9,9 @@ from typing import Any
 import numpy as np
 
 from vgd_kernel.features.tables.reports.column_formats import ColumnFormat
-from vgd_kernel.features.tables.reports.column_roles import AMOUNTS, ColumnRoles
-from vgd_kernel.features.tables.steps.table import is_code_name
+from vgd_kernel.features.tables.reports.column_roles import ColumnRoles, role_in_text
+from vgd_kernel.toolkit.values.separators import has_separators
 
-_SUMMARY_NAME = re.compile(r"(?i)(?:^|[ _])(?:sum|count|total|mean)$")
 _NO_BREAK_SPACE = "\u00a0"
 
 
@@ -75,15 +73,9 @@ class NumberStyle:
     ) -> bool:
         """Return whether a column without a format gets thousands separators."""
         role = self.roles.of(name)
-        if role == "key":
-            return False
-        if role in AMOUNTS or not is_whole:
-            return True
-        if ((sizes >= 1800) & (sizes <= 2200)).all():  # years
-            return False
-        if role == "measure" or is_single:
-            return not is_code_name(name)
-        return bool(_SUMMARY_NAME.search(name))  # other integers may be IDs or postal codes
+        return has_separators(
+            name, sizes, role_in_text(name, role, is_single=is_single), is_whole=is_whole
+        )
 
     def _text(self, number: Any, pattern: str, chosen: ColumnFormat | None) -> str:
         if chosen is None or pattern.endswith("g") or not math.isfinite(number):

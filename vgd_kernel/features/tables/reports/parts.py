@@ -110,10 +110,14 @@ def part_of(
     warnings = list(map(str, warnings)) if isinstance(warnings, list) else []
     content = table.frame if table else payload
     names = number_names(content, title, tiles) if node.formats or node.totals else None
-    if tiles[0].figure and formats and (node.format_charts or node.workbook.strip()):
+    if tiles[0].figure and node.formats and (node.format_charts or node.workbook.strip()):
         tiles[0], names = _formatted_chart(node, tiles[0], formats)
     summed_names: list[str] | None = []
-    if table:
+    if tiles[0].figure and node.totals and node.workbook.strip():
+        from vgd_kernel.features.tables.reports.chart_formats import summed_columns
+
+        summed_names = summed_columns(tiles[0].figure, roles, node.total_columns)
+    elif table:
         summed_names = (
             [table.frame.columns[at] for at in table.summed] if len(table.frame) else None
         )

@@ -48,7 +48,7 @@ export function GridRow(props: GridRowProps): JSX.Element {
       {props.columns.map(placed => {
         const cell = rows.cell(row, placed.at) ?? '';
         const before = rows.before(row, placed.at);
-        const text = cellText(cell);
+        const text = cellText(cell, placed.column);
         const attributes = cellAttributes(placed, props.marked.includes(placed.column.name));
         const isActive = selection?.end.row === row && selection.end.column === placed.place;
         const isAligned = placed.column.kind === 'number' && before === null;
@@ -66,7 +66,7 @@ export function GridRow(props: GridRowProps): JSX.Element {
           >
             {before === null ? null : (
               <>
-                <del>{cellText(before)}</del>
+                <del>{cellText(before, placed.column)}</del>
                 {' → '}
               </>
             )}

@@ -53,7 +53,7 @@ async function cellsOf(host: Host, rows: Rows, { args, span, columns }: Area): P
   if (fetched && !fetched.flat().some(isShortened)) return fetched;
   const first = Math.min(...positions);
   const width = Math.max(...positions) - first + 1;
-  const pageRows = Math.ceil(MAX_ANSWER_CELLS / (width + 1));
+  const pageRows = Math.max(1, Math.floor(MAX_ANSWER_CELLS / width));
   const lines: Cell[][] = [];
   for (let start = span[0]; start <= span[1]; start += pageRows) {
     const count = Math.min(pageRows, span[1] - start + 1);

@@ -21,7 +21,7 @@ from vgd_kernel.features.tables.formats.xlsx.own_sheets import mark_sheets
 from vgd_kernel.features.tables.reports.column_roles import ColumnRoles
 from vgd_kernel.features.tables.reports.excel_formats import number_format
 from vgd_kernel.features.tables.reports.number_texts import NumberStyle
-from vgd_kernel.features.tables.reports.total_rows import ReportTable
+from vgd_kernel.features.tables.reports.total_rows import ReportTable, with_total
 from vgd_kernel.features.tables.reports.workbook.chart_data import (
     ChartData,
     UnsupportedChartError,
@@ -158,6 +158,16 @@ class _ReportBook:
                 sheet.charts.append(PlacedChart(heading, data, positions, codes))
                 return []
         placed = PlacedChart(heading, data, range(len(columns)), codes)
+        summed = [
+            name
+            for name, of in zip(own.frame, columns, strict=True)
+            if of in (part.summed_names or ())
+        ]
+        if summed and remarks:
+            self.warnings.append(f'The chart "{title}" has no total, as it shows only some rows.')
+        elif summed:
+            table = with_total(own.frame, own.style, [str(name) for name in summed])
+            own = own if table.own_total else table  # the chart shows that row
         return [_Sheet(title or "Chart", own, styles, [placed])]
 
     def _data_table(self, data: ChartData) -> ReportTable:

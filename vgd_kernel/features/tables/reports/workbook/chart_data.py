@@ -17,7 +17,7 @@ MAX_SERIES = 255
 """Excel's limit for one chart."""
 
 _MOMENT = re.compile(r"\d{4}-\d\d-\d\d(?:[T ]\d\d:\d\d.*)?")
-_SUMMARY = re.compile(r" \((?:sum|mean|median|min|max)\)$")
+_SUMMARY = re.compile(r" \((sum|mean|median|min|max)\)$")
 
 
 class UnsupportedChartError(Exception):
@@ -67,6 +67,12 @@ def column_of_trace(trace: Json, layout: Json, axis: str = "yaxis") -> str:
     columns = title.split(", ")
     own = [column for column in columns if name == column or name.endswith(f", {column}")]
     return own[0] if own else title or name
+
+
+def summary_of(data: ChartData) -> str:
+    """Return how *plot* has aggregated the rows, which it says in the axis title."""
+    match = _SUMMARY.search(data.y_title)
+    return match[1] if match else "count" if data.y_title == "count" else ""
 
 
 def chart_data(figure: Json) -> ChartData:
