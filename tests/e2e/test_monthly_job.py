@@ -106,7 +106,7 @@ def test_a_job_with_a_chart_a_workbook_and_a_schedule_is_built_from_the_grid(
     user.choose("KIND", "Join with")
     picture(page, "job-join")
     user.click(find("menu-column-join-0"))
-    expect(size).to_have_text("6 rows × 5 columns")
+    expect(find("table-size")).to_contain_text("6 rows, all matched")
     calculate("value", "Target", " * 1000")
     expect(table.get_by_role("gridcell", name="25000")).to_be_visible()
     calculate("Sale Value", "Beats Target?", " > Target")

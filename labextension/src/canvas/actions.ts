@@ -49,7 +49,7 @@ import { arrangedPlaces } from './autoLayout.js';
 import { copySecrets } from './copiedSecrets.js';
 import { sizing, wireId, type CanvasNode, type Wire } from './elements.js';
 import { applyOpenForm } from './form/openForms.js';
-import { tentativeEdits } from './form/tentative.js';
+import { tentativeEdits, untriedSteps } from './form/tentative.js';
 import { firstFields, untouchedNodes } from './form/untouched.js';
 import { prefersReducedMotion } from './animation.js';
 import { noteUsed } from './palette/preferences.js';
@@ -244,23 +244,30 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       noteUsed(typeName);
       // a junction has no settings, and a comment is written on the canvas
       if (!id || type.type === 'junction' || type.type === 'comment') return id;
-      if (wiring.isComplete) {
+      const openForm = (): void => {
+        if (!wiring.fields) untouchedNodes(store).add(id);
+        if (wiring.focus) firstFields.set(id, wiring.focus);
+        actions.open(id);
+        tentativeEdits.set(store, {
+          id,
+          takeBack: () => {
+            if (!undo()) removeNew(id, wiring.into !== undefined);
+            now().graph.select(selected);
+          },
+          repeat: typed => {
+            actions.add(typeName, at, {
+              ...wiring,
+              isComplete: false,
+              fields: { ...wiring.fields, ...typed }
+            });
+          }
+        });
+      };
+      if (!wiring.isComplete) openForm();
+      else {
         if (ui.panel === 'form') actions.closeForm();
-        return id;
+        untriedSteps.set(store, { id, openForm });
       }
-      if (!wiring.fields) untouchedNodes(store).add(id);
-      if (wiring.focus) firstFields.set(id, wiring.focus);
-      actions.open(id);
-      tentativeEdits.set(store, {
-        id,
-        takeBack: () => {
-          if (!undo()) removeNew(id, wiring.into !== undefined);
-          now().graph.select(selected);
-        },
-        repeat: typed => {
-          actions.add(typeName, at, { ...wiring, fields: { ...wiring.fields, ...typed } });
-        }
-      });
       return id;
     },
 

@@ -6,7 +6,9 @@ import type { Entry } from '../../model/entry.js';
 import { nodeLabel } from '../../model/labels.js';
 import { newestOf, ownWarnings, pathsTo, runningId, totalOf } from '../../model/nodeData.js';
 import { pinOf, pinText, setPin } from '../../model/pins.js';
+import { upstreamOf } from '../../model/senders.js';
 import { useEditor, useSnapshot } from '../context.js';
+import { untriedSteps } from '../form/tentative.js';
 import type { Graph } from '../graph.js';
 import { Icon } from '../icons.js';
 import { StaleDataNote, useIsStale } from '../overlay/Freshness.js';
@@ -40,6 +42,12 @@ export function DataPanel({ graph }: { readonly graph: Graph }): JSX.Element | n
   const [last, setLast] = useState('');
   if (isNode && first !== last) setLast(first);
   const entry = byId.get(isNode ? first : last);
+  // the step before a removed one takes its place
+  const [previous, setPrevious] = useState(byId);
+  if (previous !== byId) {
+    setPrevious(byId);
+    if (!entry) setLast(upstreamOf(last, previous).find(id => byId.has(id)) ?? last);
+  }
   const paths = useMemo(() => (entry ? pathsTo(entries, entry) : []), [entries, entry]);
   const [instance, setInstance] = useState('');
   const instanceOf = (path: readonly Entry[]): string => runningId(path.slice(0, -1));
@@ -70,6 +78,16 @@ export function DataPanel({ graph }: { readonly graph: Graph }): JSX.Element | n
     if (!known.has(first)) setChosen(null);
     setKnown(byId);
   }
+  const error = data?.errors.at(-1);
+  const hasFailed = data && error && error.time >= newestOf(data.outputs);
+  const hasOutcome =
+    data !== null && !isStale && (error !== undefined || totalOf(data.outputs) > 0);
+  useEffect(() => {
+    const step = untriedSteps.get(store);
+    if (!step || (step.id === first && !hasOutcome)) return;
+    untriedSteps.delete(store);
+    if (step.id === first && hasFailed) step.openForm();
+  }, [store, first, hasOutcome, hasFailed]);
   useEffect(() => {
     if (ui.rows) setChosen('rows');
   }, [ui.rows]);
@@ -151,8 +169,6 @@ export function DataPanel({ graph }: { readonly graph: Graph }): JSX.Element | n
       onTrace={traceRow}
     />
   );
-  const error = data?.errors.at(-1);
-  const hasFailed = data && error && error.time >= newestOf(data.outputs);
   const failureTools = hasFailed && entry && (
     <Fragment key={error.time}>{renderSlot(SLOTS.failureTools, { node, entry, isStale })}</Fragment>
   );
@@ -164,6 +180,7 @@ export function DataPanel({ graph }: { readonly graph: Graph }): JSX.Element | n
       aria-label="Data"
       data-testid="data-panel"
       data-open={isOpen}
+      tabIndex={-1}
       style={isOwn && isOpen ? { height, ...(chosenHeight === null && { maxHeight: '50%' }) } : {}}
       {...KEPT_EVENTS}
     >

@@ -20,3 +20,6 @@ export function settle(store: FlowStore, id: string): TentativeEdit | undefined 
   tentativeEdits.delete(store);
   return edit;
 }
+
+/** The new step that needed no input, with what opens its form if it fails. */
+export const untriedSteps = new WeakMap<FlowStore, { id: string; openForm: () => void }>();

@@ -21,7 +21,11 @@ from vgd_kernel.features.tables.inspection.cleanups import CLEANING_TYPES, clean
 from vgd_kernel.features.tables.inspection.column_renames import plan_renames
 from vgd_kernel.features.tables.inspection.preview_requests import PreviewRequests
 from vgd_kernel.features.tables.inspection.preview_tables import PreviewTables, used_columns
-from vgd_kernel.features.tables.inspection.refusals import describe_refusal, rows_of_error
+from vgd_kernel.features.tables.inspection.refusals import (
+    describe_refusal,
+    describe_remedy,
+    rows_of_error,
+)
 from vgd_kernel.features.tables.inspection.submissions import with_last_submissions
 from vgd_kernel.features.tables.inspection.summary import frequent_values, summarize
 from vgd_kernel.features.tables.inspection.trials import try_steps, with_only
@@ -118,7 +122,48 @@ class TablePreviews:
             "table.try": self.try_rows,
             "table.files": self.files,
             "table.rename": self.rename,
+            "table.notation": self.notation,
+            "table.keys": self.join_keys,
         }
+
+    async def notation(self, column: str, kind: Any, **origin: Any) -> dict[str, Any]:
+        """Return how a column's text is read as a ``kind``; see `decide` and `_with_table`."""
+
+        def answer(table: Any, upstream: Upstream) -> dict[str, Any]:
+            from vgd_kernel.features.tables.inspection.readings import decide  # loads pandas
+
+            return {"notation": decide(table, column, kind, upstream.readings)}
+
+        return await self._with_table(answer, **origin)
+
+    async def join_keys(self, second: str, columns: Sequence[str], **origin: Any) -> dict[str, Any]:
+        """Return the ``keys`` that join some columns with a second node's table."""
+
+        def answer(table: Any, upstream: Upstream) -> dict[str, Any]:
+            from vgd_kernel.features.tables.inspection.join_keys import propose_keys  # likewise
+
+            other = upstream.table_of(_node_of(upstream.plan, origin["flow"], second))
+            return {"keys": propose_keys(table, other, columns)}
+
+        return await self._with_table(answer, **origin)
+
+    async def _with_table(
+        self,
+        answer: Callable[[Any, Upstream], dict[str, Any]],
+        flow: Sequence[Mapping[str, Any]],
+        node: str,
+        port: int = 0,
+        addresses: Sequence[str] = (),
+    ) -> dict[str, Any]:
+        """Answer in a thread from the table that a node sends."""
+        service = service_finder(self._services())
+
+        def work() -> dict[str, Any]:
+            plan = self._plan(flow, next(each for each in flow if each["id"] == node))
+            upstream = self._upstream(plan, addresses, service)
+            return answer(upstream.table_of(_node_of(plan, flow, node), port), upstream)
+
+        return await asyncio.to_thread(folder_of(service).wrap(work))
 
     async def rename(
         self, flow: Sequence[Mapping[str, Any]], before: Mapping[str, Any]
@@ -230,6 +275,7 @@ class TablePreviews:
                 lines = inputs.lines_of(first)
                 ref = self._tables.add("input", first, is_cut=inputs.is_cut, jumps=jumps_in(lines))
                 next(iter(summaries.values()))["ref"] = ref
+                answer["readings"] = _readings(node.config, first)
             if unfinished:
                 return answer | {"problem": unfinished[0]}
             try:
@@ -265,30 +311,46 @@ class TablePreviews:
     def _compile(
         self, flow: Sequence[Mapping[str, Any]], entry: Mapping[str, Any]
     ) -> tuple[Plan, NodePlan]:
-        """Return the flow's plan with the draft entry, and that node; both are enabled.
-
-        In a subflow, the first instance's node is used. An unused subflow is compiled as a tab.
-        """
-        parent_id = str(entry.get("z", ""))
-        entries = [{**entry, "d": False} if each["id"] == entry["id"] else each for each in flow]
-        instance = next(
-            (each["id"] for each in flow if each["type"] == f"subflow:{parent_id}"), None
-        )
-        if instance is None:
-            tab = {"type": "tab", "disabled": False}
-            entries = [{**each, **tab} if each["id"] == parent_id else each for each in entries]
-        environment = asked_by(entries).visible(self._environment())
-        document = FlowDocument(self._with_secrets(FlowDocument(entries).entries()))
-        plan = compile_flow(document, self._registry(), environment)
-        id = entry["id"] if instance is None else f"{instance}-{entry['id']}"
-        node = plan.nodes.get(id) or next(
-            (node for node in plan.nodes.values() if node.id.endswith(f"-{id}")), None
-        )
+        """Return the flow's plan with the draft entry, and that node."""
+        plan = self._plan(flow, entry)
+        node = _node_of(plan, flow, entry["id"])
         if node is None or not isinstance(node.config, Previews):
-            reason = "; ".join(map(str, plan.findings.get(id, ()))) or "the node cannot run"
+            findings = plan.findings.get(_running_id(flow, entry["id"]), ())
+            reason = "; ".join(map(str, findings)) or "the node cannot run"
             raise FlowError(f"Cannot preview this node: {reason}")
         plan = with_last_submissions(plan, node.id, self._last.submissions)
         return plan, plan.nodes[node.id]
+
+    def _plan(self, flow: Sequence[Mapping[str, Any]], entry: Mapping[str, Any]) -> Plan:
+        """Compile the flow with the draft entry; both are enabled. An unused subflow is a tab."""
+        entries = [{**entry, "d": False} if each["id"] == entry["id"] else each for each in flow]
+        if _running_id(flow, entry["id"]) == entry["id"]:
+            tab = {"type": "tab", "disabled": False}
+            entries = [
+                {**each, **tab} if each["id"] == entry.get("z") else each for each in entries
+            ]
+        environment = asked_by(entries).visible(self._environment())
+        document = FlowDocument(self._with_secrets(FlowDocument(entries).entries()))
+        return compile_flow(document, self._registry(), environment)
+
+
+def _running_id(flow: Sequence[Mapping[str, Any]], id: str) -> str:
+    """Return a node's ID in a plan; in a subflow, that of the first instance's node."""
+    parent = next((each.get("z") for each in flow if each["id"] == id), None)
+    instances = (each["id"] for each in flow if each["type"] == f"subflow:{parent}")
+    return "-".join([*islice(instances, 1), id])
+
+
+def _node_of(plan: Plan, flow: Sequence[Mapping[str, Any]], id: str) -> NodePlan | None:
+    id = _running_id(flow, id)
+    nested = (node for node in plan.nodes.values() if node.id.endswith(f"-{id}"))
+    return plan.nodes.get(id) or next(nested, None)
+
+
+def _readings(step: Node | None, table: Any) -> list[dict[str, Any]]:
+    from vgd_kernel.features.tables.inspection.readings import offered_readings  # loads pandas
+
+    return list(map(describe_remedy, offered_readings(step, table)))
 
 
 def _form_of(node: NodePlan) -> Mapping[str, Mapping[str, Any]]:

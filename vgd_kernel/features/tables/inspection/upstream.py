@@ -3,6 +3,7 @@
 import re
 import time
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain
@@ -27,7 +28,7 @@ from vgd_kernel.features.tables.preview import (
     Previews,
 )
 from vgd_kernel.features.tables.steps.file_rows import keeps_index, numbered_by
-from vgd_kernel.features.tables.steps.step import inputs_of
+from vgd_kernel.features.tables.steps.step import inputs_of, plain_table
 from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.model.errors import FlowError
@@ -162,6 +163,7 @@ class Upstream:
         variables: Returns the notebook's variables.
         sandboxes: Returns the service in which the user's functions are previewed.
         send: Sends an HTTP request.
+        readings: The settings and the preview of each reader that was passed.
     """
 
     plan: Plan
@@ -174,6 +176,7 @@ class Upstream:
     variables: Callable[[], Variables] = Snapshots
     sandboxes: Callable[[], Sandboxes] | None = None
     send: Callable[[HttpCall], Awaitable[HttpAnswer]] | None = None
+    readings: list[tuple[ReadTable, Preview]] = field(default_factory=list)
     _results: dict[str, tuple[Mapping[str, Any], Sequence[Any]]] = field(default_factory=dict)
     _lines: dict[str, Sequence[int]] = field(default_factory=dict)
 
@@ -206,6 +209,24 @@ class Upstream:
                     msg = {**msg, "payload": ports[port]}
                     arrivals.append(Arrival(*origin, msg, self._lines[sender.id]))
         return [*arrivals, *self._last_seen(id, unknown, arrivals)]
+
+    def table_of(self, node: NodePlan | None, port: int = 0) -> Any:
+        """Return the table that a node would send, or else has sent.
+
+        Raises:
+            FlowError: It is not known.
+        """
+        if node is None:
+            raise FlowError("This node cannot run.")
+        payload = None
+        if _previews_result(node.config):
+            with suppress(FlowError):
+                payload = self._result(node, ())[1][port]
+        if payload is None:
+            payload = (self.last.sent_by(node.id, port) or {}).get("payload")
+        if not is_table(payload):
+            raise FlowError(f"The table of “{node.label}” is not known. Run the flow.")
+        return plain_table(payload.head(PREVIEW_ROWS))
 
     def trial_steps(self, node: NodePlan) -> list[NodePlan]:
         """Return the row steps directly before a row step that have not run, and then the node."""
@@ -359,6 +380,8 @@ class Upstream:
                     raise NeedsRunError(str(error)) from None
                 raise FlowError(f"The upstream step “{node.label}” failed: {error}") from None
             self.is_cut |= preview.is_cut
+            if isinstance(node.config, ReadTable):
+                self.readings.append((node.config, preview))
             ports = preview.ports or [preview.figure if preview.table is None else preview.table]
             self._results[node.id] = (arrivals[0].msg if arrivals else {}), ports
         return self._results[node.id]

@@ -357,10 +357,12 @@ class JoinTables(TableStep):
         if len(tables) < 2:
             raise FieldError(_NO_SECOND_TABLE, field="right")
         result = self.allowing_unmatched().compute(tables[""], tables["right"])
+        has_keys = self.how in _ADDS_BY_KEYS["how"] and not result.matches.common_keys
+        is_matched = has_keys and not self.highlight(result.matches)
         return Preview(
             table=result.frame,
             notes=result.warnings,
-            rows_text=result.rows_text,
+            rows_text=result.rows_text + (", all matched" if is_matched else ""),
             decision=_keys_decision(result.matches.common_keys),
         )
 

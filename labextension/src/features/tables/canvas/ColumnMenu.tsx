@@ -7,10 +7,10 @@ import { MenuButton } from '../../../canvas/menu/MenuButton.js';
 import type { ColumnToolProps } from '../../../canvas/slots.js';
 import { useAnswer } from '../../../canvas/watch/requests.js';
 import { fieldsOf } from '../../../model/entry.js';
-import { nodeLabel } from '../../../model/labels.js';
 import { columnChoices, type OtherTable } from '../model/columnSteps.js';
 import type { Counted } from '../model/tables.js';
-import { tableCandidates } from './SecondTable.js';
+import { completeStep } from './completeStep.js';
+import { tableCandidates, tableLabel } from './SecondTable.js';
 import { stepCommands } from './stepCommands.js';
 
 /** The nodes whose tables could be joined to that of a node. */
@@ -18,12 +18,12 @@ function otherTables({ snapshot, palette }: Scope, id: string): OtherTable[] {
   const source = snapshot.byId.get(id);
   return (source ? tableCandidates(source, snapshot, palette) : [])
     .filter(node => node.id !== id)
-    .map(node => ({ id: node.id, label: nodeLabel(node, palette.get(node.type)) }));
+    .map(node => ({ id: node.id, label: tableLabel(node, palette) }));
 }
 
 export function ColumnMenu(props: ColumnToolProps): JSX.Element | null {
   const { origin, column, columns, args, viewSection, selected } = props;
-  const { host } = useServices();
+  const { host, scope: now } = useServices();
   const [wasOpened, setOpened] = useState(false);
   const listsValues = wasOpened && ['text', 'boolean'].includes(column.kind);
   const { value } = useAnswer(listsValues ? 'data.column' : '', args, 0);
@@ -43,7 +43,13 @@ export function ColumnMenu(props: ColumnToolProps): JSX.Element | null {
         sections={scope => {
           const tables = otherTables(scope, origin.node);
           const sections = columnChoices(column, columns, { values, selected, tables });
-          const steps = sections.map(choices => stepCommands('column', choices, origin));
+          const steps = sections.map(choices =>
+            stepCommands('column', choices, origin, (step, add) => {
+              void completeStep(now(), step, origin).then(whole => {
+                add(now(), whole);
+              });
+            })
+          );
           return [...steps, viewSection].filter(section => section.length > 0);
         }}
       />

@@ -22,6 +22,8 @@ export function PreviewPane(props: PreviewState): JSX.Element {
   const { problem, figures, isCut, decision } = preview;
   const trial = useTrial(trialDraft);
   const result = trial.result ?? preview.result;
+  const { remedies = [], rows = 0, column = '', input = '' } = problem?.refusal ?? {};
+  const refusal = { remedies: [...preview.readings, ...remedies], rows, column, input };
   const table = problem?.ref ?? result?.ref;
   const warnings = useWarnings(isInForm ? [] : preview.notes, { noun: 'note' });
   const notes = (
@@ -84,9 +86,7 @@ export function PreviewPane(props: PreviewState): JSX.Element {
       {isOpen ? (
         <>
           {isInForm ? notes : null}
-          {problem?.refusal ? (
-            <Remedies id={node} refusal={problem.refusal} isStale={isStale} />
-          ) : null}
+          {refusal.remedies.length > 0 ? <Remedies id={node} {...{ refusal, isStale }} /> : null}
           {warnings.list}
           {trialDraft && result && !problem ? <TrialBar {...trial} /> : null}
           <div className="vgd-rows-body" tabIndex={0} role="group" aria-label="Result">

@@ -6,10 +6,11 @@ import { useForm } from '../../../canvas/form/form.js';
 import { SelectInput, TextInput, type InputProps } from '../../../canvas/form/inputs.js';
 import { applyOpenForm } from '../../../canvas/form/openForms.js';
 import { isObject, tabOf, textOf, wiresOf, type Entry, type Json } from '../../../model/entry.js';
-import { nodeLabel } from '../../../model/labels.js';
 import type { Palette } from '../../../model/palette.js';
 import { carriedBy } from '../../../model/suggestions.js';
+import { nodeLines } from '../../../model/summaries.js';
 import { leadsTo } from '../../../model/upstream.js';
+import { shortened } from '../model/valueSteps.js';
 import { useTableFiles } from './useTableFiles.js';
 
 /** Where a new reader goes, relative to the join. */
@@ -34,6 +35,13 @@ export function tableCandidates(
   return entries.filter(isCandidate).sort((one, other) => wireCount(one) - wireCount(other));
 }
 
+/** Steps that are labeled only by their type differ in their summaries. */
+export function tableLabel(node: Entry, palette: Palette): string {
+  const type = palette.get(node.type);
+  const { heading, summary } = nodeLines(node, type);
+  return summary && heading === type?.label ? `${heading}: ${shortened(summary)}` : heading;
+}
+
 export function SecondTable(props: InputProps): JSX.Element {
   const { store, palette, actions } = useEditor();
   const { entry: join } = useForm();
@@ -47,7 +55,7 @@ export function SecondTable(props: InputProps): JSX.Element {
   const unread = files.filter(path => !nodes.some(node => node['path'] === path));
   const choices = [
     { value: '', label: '(choose)' },
-    ...nodes.map(node => ({ value: node.id, label: nodeLabel(node, palette.get(node.type)) })),
+    ...nodes.map(node => ({ value: node.id, label: tableLabel(node, palette) })),
     ...unread.map(path => ({ value: { path }, label: `Read the file ${path}` })),
     { value: [], label: 'A message topic…' }
   ];

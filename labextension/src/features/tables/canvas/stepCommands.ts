@@ -15,11 +15,15 @@ export function valueActions({ origin, column, value }: ValueActionProps): MenuS
   return [stepCommands('value', valueChoices(column, value), origin)];
 }
 
-/** @param menu The beginning of the commands' IDs. */
+/**
+ * @param menu The beginning of the commands' IDs.
+ * @param complete Fills in the fields that depend on the data.
+ */
 export function stepCommands(
   menu: string,
   choices: readonly StepChoice[],
-  origin: TableOrigin
+  origin: TableOrigin,
+  complete?: (step: Step, add: (scope: Scope, whole: Step) => void) => void
 ): MenuSection {
   return choices.map(({ steps, branches = false, ...choice }) => {
     const id = `${menu}-${choice.id}`;
@@ -29,7 +33,11 @@ export function stepCommands(
       edits: true,
       run: scope => {
         const add = (): void => {
-          addStep(scope, step, origin, branches);
+          const addWhole = (now: Scope, whole: Step): void => {
+            addStep(now, whole, origin, branches);
+          };
+          if (complete && (step.notation ?? step.second)) complete(step, addWhole);
+          else addWhole(scope, step);
         };
         // the step builds on the table that the form previews
         if (scope.ui.editing === origin.node) afterDone(scope, add);

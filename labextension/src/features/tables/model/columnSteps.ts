@@ -107,11 +107,11 @@ export function columnChoices(
 function tableChoices(kept: readonly TableColumn[], tables: readonly OtherTable[]): StepChoice[] {
   const fields = { action: 'unpivot', rows: namesOf(kept) };
   const unpivot = [{ label: '', type: 'pivot table', fields, focus: 'namesTo' }];
-  // without keys, a join uses the columns that both tables have
-  const join = { type: 'join tables', fields: {} };
+  const keys = kept.map(({ name }) => ({ column: name, other: '' }));
+  const join = { type: 'join tables', fields: { keys }, focus: 'keys.0.other' };
   const joins = [
     ...tables.slice(0, MAX_COLUMNS).map(({ id, label }) => ({ ...join, label, second: id })),
-    { ...join, label: 'Other table or keys…', focus: 'right' }
+    { ...join, label: 'Other table…', focus: 'right' }
   ];
   const write = [{ label: '', type: 'write table', fields: {}, search: 'xlsx' }];
   return [
@@ -247,13 +247,17 @@ function unusedName(name: string, columns: readonly TableColumn[]): string {
 function conversions(column: TableColumn): Step[] {
   const step = (type: string): Step => {
     const label = `To ${type}`;
+    const notation = (path: string): Partial<Step> =>
+      typeOf(column) === 'text' ? { notation: { column: column.name, kind: type, path } } : {};
     if (type === 'date') {
-      const order = isNumber(column) ? 'seconds' : 'auto';
-      const fields = { column: column.name, action: 'read', order };
-      return { label, type: 'dates and texts', fields, focus: isNumber(column) ? 'order' : '' };
+      const isCount = typeOf(column) === 'number';
+      const fields = { column: column.name, action: 'read', order: isCount ? 'seconds' : 'auto' };
+      const choice = isCount ? { focus: 'order' } : notation('order');
+      return { label, type: 'dates and texts', fields, ...choice };
     }
     const rule = { action: type, columns: [column.name], value: '', to: '', decimal: '.' };
-    return { label, type: 'clean table', fields: { rules: [rule] } };
+    const choice = type === 'number' && notation('rules.0.decimal');
+    return { label, type: 'clean table', fields: { rules: [rule] }, ...choice };
   };
   const types = ['text', 'number', 'date', 'duration'];
   return types.filter(type => type !== typeOf(column) || column.kind === 'mixed').map(step);

@@ -26,7 +26,7 @@ export interface Refusal {
 }
 
 /** Returns the whole fields of a node that a remedy changes. */
-export function remedyFields(remedy: Remedy, current: JsonObject): JsonObject {
+export function remedyFields(remedy: Pick<Remedy, 'fields'>, current: JsonObject): JsonObject {
   const changed: Record<string, Json> = {};
   for (const [path, value] of Object.entries(remedy.fields)) {
     const [name = '', ...rest] = path.split('.');

@@ -14,6 +14,8 @@ export interface Step {
   readonly focus?: string;
   /** The node that sends a join its second table. */
   readonly second?: string;
+  /** The column that it converts, and the path of the field for that column's notation. */
+  readonly notation?: { readonly column: string; readonly kind: string; readonly path: string };
   /** The words that a user would find the step with, which some of its defaults follow. */
   readonly search?: string;
 }

@@ -3,7 +3,7 @@
 import type { Completion, Completions } from '../../../model/completion.js';
 import { isObject, type JsonObject } from '../../../model/entry.js';
 import type { Suggestion } from '../../../model/suggestions.js';
-import type { Refusal } from './remedies.js';
+import type { Refusal, Remedy } from './remedies.js';
 
 export interface Column {
   readonly name: string;
@@ -58,6 +58,8 @@ export interface TablePreview {
   /** The result's columns that the step adds, and then those that it uses. */
   readonly usedColumns: readonly string[];
   readonly decision: Decision | null;
+  /** Both readings of a column that the step converts, if they differ. */
+  readonly readings: readonly Remedy[];
   readonly figures: readonly unknown[];
   readonly guesses: Readonly<Record<string, string>>;
   readonly offers: Readonly<Record<string, readonly string[]>>;
@@ -80,6 +82,7 @@ export const NO_PREVIEW: TablePreview = {
   rowsText: '',
   usedColumns: [],
   decision: null,
+  readings: [],
   figures: [],
   guesses: {},
   offers: {},

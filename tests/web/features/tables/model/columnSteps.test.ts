@@ -42,7 +42,11 @@ describe('the menu of a column', () => {
     });
   });
 
-  it('joins another table at once, or opens the form', () => {
-    expect(choice('join')?.steps).toMatchObject([{ second: 'n1' }, { focus: 'right' }]);
+  it('opens the form of a join on that column', () => {
+    const fields = { keys: [{ column: 'shop', other: '' }] };
+    expect(choice('join')?.steps).toMatchObject([
+      { second: 'n1', fields, focus: 'keys.0.other' },
+      { fields, focus: 'right' }
+    ]);
   });
 });
