@@ -61,7 +61,7 @@ class _Catalog:
             if isinstance(cursor, sqlite3.Cursor):
                 cursor.row_factory = None
             cursor.execute(sql)
-            return list(cursor.fetchall())
+            return [tuple(x.values() if isinstance(x, dict) else x) for x in cursor.fetchall()]
 
     async def catalog(self, sql: str) -> list[Any]:
         return self.rows(sql)

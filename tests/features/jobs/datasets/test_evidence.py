@@ -1,6 +1,7 @@
 """A result is fresh only while its job, its days and the jobs before it give no reason to doubt."""
 
 import json
+from types import SimpleNamespace
 
 import pytest
 
@@ -9,6 +10,7 @@ from vgd_kernel.features.jobs.datasets.revisions import revision_of
 from vgd_kernel.features.jobs.model import Job
 from vgd_kernel.features.jobs.running.folder import APPENDS
 from vgd_kernel.features.jobs.running.parameters import TargetError
+from vgd_kernel.features.jobs.store.migrations import MIGRATIONS
 from vgd_kernel.features.tables.formats.sources import local_files
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.toolkit.runtime.append_log import AppendLog
@@ -238,4 +240,19 @@ async def test_a_refresh_has_the_job_s_current_parameters_and_those_of_the_calle
     await warehouse.refresh()
     run, *_ = await warehouse.schedule.runs(warehouse.ids["load"])
     assert step.parameters == run.parameters == {"region": "north", "day": "b"}
+    assert warehouse.outdated() == {}
+
+
+async def test_a_result_of_an_earlier_release_is_unknown_and_keeps_its_parameters(warehouse):
+    await warehouse.add("load", writes="raw", parameters={"day": "a"})
+    await warehouse.go("load", region="north")
+    [run] = await warehouse.schedule.runs(warehouse.ids["load"])
+    new = [f"$.runs.{run.id}.{key}" for key in ("revision", "supplied", "parameters")]
+    with warehouse.store.database.transaction() as connection:
+        connection.execute("UPDATE job_datasets SET body = json_remove(body, ?, ?, ?)", new)
+        connection.execute("UPDATE scheduled_run SET body = json_remove(body, '$.supplied')")
+    MIGRATIONS[1](SimpleNamespace(store=warehouse.store))
+    assert warehouse.outdated() == {"raw": "unknown"}
+    assert (await warehouse.schedule.run(run.job, run.id)).supplied == ("region",)
+    await warehouse.go("load")
     assert warehouse.outdated() == {}

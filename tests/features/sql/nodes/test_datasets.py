@@ -1,10 +1,16 @@
 """The tables and files that the sql node records in a job's run."""
 
+import re
+from contextlib import closing
+
+import duckdb
 import pandas as pd
 import pytest
+import sqlalchemy
 from recorded_datasets import Record
 
 from vgd_kernel import Flow
+from vgd_kernel.features.sql import recorded_sql
 
 pytestmark = pytest.mark.integration
 
@@ -46,6 +52,27 @@ def sql(desk, record):
     rows = [{"id": 1, "day": 1}, {"id": 2, "day": 1}, {"id": 3, "day": 2}]
     assert sql(payload=rows, table="@_orders") == [("append", "@_orders", 3, True)]
     return sql
+
+
+def test_a_notebook_s_own_connection_gives_a_table_the_same_name(sql, desk, request):
+    fixture = {"postgresql": "url", "mariadb": "mariadb_url"}.get(desk.engine)
+    [written] = sql.accesses(payload=[{"id": 4, "day": 2}], table="@_orders")
+    table, driver = f"{desk.table}_orders", {"url": "+psycopg", "mariadb_url": "+pymysql"}
+    url = "sqlite:///plant.db"
+    if fixture:
+        url = re.sub(r"(\+\w+)?://", f"{driver[fixture]}://", request.getfixturevalue(fixture))
+    if desk.engine == "duckdb":
+        connection, url = duckdb.connect("plant.db"), ""
+    else:
+        pooled = sqlalchemy.create_engine(url, poolclass=sqlalchemy.NullPool).raw_connection()
+        pooled.detach()
+        connection = pooled.dbapi_connection
+    with closing(connection):
+        for each in (url, "") if desk.engine == "postgresql" else (url,):
+            query = f"SELECT * FROM {table} WHERE id = %(id)s"
+            [read] = recorded_sql.accesses(connection, each, query)
+            [write] = recorded_sql.accesses(connection, each, table=("", table), mode="replace")
+            assert read.dataset == write.dataset == written.dataset
 
 
 def test_a_query_reads_the_table_under_the_name_by_which_it_was_written(sql, desk, record):

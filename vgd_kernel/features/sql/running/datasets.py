@@ -9,6 +9,7 @@ import os
 import time
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass, field
+from typing import Any
 
 from vgd_kernel.features.sql.model import Connection, Database, Result, SqlError
 from vgd_kernel.features.sql.running.catalog import Catalog, Relation
@@ -71,8 +72,6 @@ class _Plan:
 class SqlDatasets:
     """Records the datasets of one running sql node."""
 
-    _in_thread = staticmethod(asyncio.to_thread)
-
     def __init__(
         self,
         recorder: DatasetRecorder,
@@ -88,6 +87,10 @@ class SqlDatasets:
         self._plan: _Plan | None = None
         self._has_begun = False
         self._lock = asyncio.Lock()
+
+    @staticmethod
+    async def _in_thread[T](function: Callable[..., T], /, *args: Any, **kwargs: Any) -> T:
+        return await asyncio.to_thread(function, *args, **kwargs)
 
     def recording(self, run: Run) -> Run:
         """Return a function that runs a transaction, and then records what it has committed."""
