@@ -7,7 +7,7 @@ import pytest
 
 import vgd_kernel as vgd
 from vgd_kernel.features.jobs.datasets.revisions import revision_of
-from vgd_kernel.features.jobs.model import Job
+from vgd_kernel.features.jobs.model import ALREADY_APPENDED, Job
 from vgd_kernel.features.jobs.running.folder import APPENDS
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.store.migrations import MIGRATIONS
@@ -226,6 +226,17 @@ async def test_a_new_run_doubles_a_failed_one_s_rows_unless_it_has_its_own_day(
     await warehouse.go("load", SECOND)
     kinds = [each["kind"] for each in warehouse.datasets()["raw"]["reasons"]]
     assert kinds == [outdated]
+
+
+async def test_a_refused_repeat_of_a_day_changes_nothing_and_a_confirmed_one_doubles(warehouse):
+    await warehouse.add("load", writes="raw", mode="upsert", trigger=DAILY)
+    await warehouse.add("log", writes="log", mode="append", after="load")
+    await warehouse.go("load load", FIRST)
+    refused, _ = await warehouse.schedule.runs(warehouse.ids["log"])
+    assert (refused.error_type, warehouse.outdated()) == (ALREADY_APPENDED, {})
+    await warehouse.schedule.run_now(warehouse.ids["log"], due_time=FIRST, append_again=True)
+    await warehouse.idle()
+    assert warehouse.outdated() == {"log": "doubled"}
 
 
 async def test_a_refresh_has_the_job_s_current_parameters_and_those_of_the_caller(warehouse):
