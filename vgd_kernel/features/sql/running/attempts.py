@@ -141,7 +141,7 @@ class Attempts:
             await self._begin(connection)
         are_events = all(map(self._is_event, msgs))
         is_skippable = self._can_skip and (is_exactly_once or self._is_guarded)
-        digests = []
+        digests: list[str] = []
         if not are_events and (is_skippable or self._feeds_insert):
             digests = await asyncio.to_thread(list[str], map(self._digest, values))
         if digests and self._feeds_insert:

@@ -19,6 +19,7 @@ from vgd_kernel.features.sql.running.input_tables import InputTables
 from vgd_kernel.features.sql.running.inputs import run_script, stored_types, typed_payload
 from vgd_kernel.features.sql.running.models import SqlModels
 from vgd_kernel.features.sql.running.opening import guarded, located, open_database
+from vgd_kernel.features.sql.running.replacements import replacements_of
 from vgd_kernel.features.sql.running.startup import (
     find_fault,
     register_table,
@@ -46,7 +47,6 @@ if TYPE_CHECKING:
     from vgd_kernel.features.sql.running.increments import Increments
     from vgd_kernel.features.sql.running.outbox import WriteOutbox
     from vgd_kernel.features.tables.incremental.deletions import Deletions
-    from vgd_kernel.features.tables.incremental.replacements import Replacements
 
 Outcome = Result | Exception
 
@@ -115,7 +115,7 @@ class Handler:
 
             self._deletions = deletions.Deletions(ctx, database.key_columns, node.if_deleted)
 
-        self._replacements = cache(partial(_replacements, node, ctx))
+        self._replacements = cache(partial(replacements_of, node, ctx))
 
         self._has_failed = False
         self._logged: set[str] = set()
@@ -264,7 +264,8 @@ class Handler:
 
     async def _run(self, msgs: Sequence[Message]) -> Sequence[Outcome]:
         sql, database, connection = self._sql, self._database, self._connection
-        attempts, values = self._attempts, []
+        attempts = self._attempts
+        values = []
         async with self._in_order:
             # in the lock, or a newcomer could pass those that are waking
             await self._is_checked.wait()
@@ -375,19 +376,6 @@ def _database_of(node: Sql, ctx: Context, policy: Policy) -> Database:
         if (deliveries := platform(ctx).deliveries) is not None:
             deliveries.use_stable_ids()
     return database
-
-
-def _replacements(node: Sql, ctx: Context) -> Replacements | None:
-    """Return the guard of a node that may be sent an increment to replace its table with."""
-    if node.if_exists != "replace":
-        return None
-    from vgd_kernel.features.sql.flow_checks import replaces_with_increment  # it imports the node
-    from vgd_kernel.features.tables.incremental.replacements import Replacements
-
-    nodes = platform(ctx).upstream()
-    configs = {id: each.config for id, each in nodes.items()} | {ctx.id: node}
-    senders = {id: each.senders for id, each in nodes.items()}
-    return Replacements(ctx) if replaces_with_increment(ctx.id, configs, senders) else None
 
 
 def _json_writer(ctx: Context) -> str:

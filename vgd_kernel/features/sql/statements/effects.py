@@ -126,7 +126,7 @@ def effects_of(sql: str, database: Database) -> Effects:
 
 def _logged(table: exp.Table | str | None) -> str:
     """Return a table's name as the log of a job's run has it."""
-    if isinstance(table, exp.Table):
+    if not isinstance(table, str | None):
         table = f"{table.db}.{table.name}".removeprefix(".")
     return (table or "").lower().replace(" ", "_")
 

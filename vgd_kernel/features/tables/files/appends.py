@@ -104,9 +104,11 @@ class Appends:
             return
         begin = partial(log.begin_append, self._ctx.label, target.name, is_doubled=is_doubled)
         withdraw = begin(is_guarded=True)
+        end: Callable[[], None] = partial(log.withdraw, write)
         if target.is_atomic:
             log.announce(write)
-        end = partial(log.withdraw, write) if target.is_atomic else begin(is_guarded=False)
+        else:  # no later attempt could tell how far it got
+            end = begin(is_guarded=False)
         try:
             yield
         except Exception:
