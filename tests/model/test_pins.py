@@ -20,14 +20,14 @@ def flow():
 
 
 def test_a_run_in_the_kernel_sends_what_is_pinned_in_place_of_the_work(flow):
-    run = flow.run()
+    run = flow.run(pins=True)
     run.send("start", "given")
     run.wait()
     assert run.values("out") == [1, {"deep": [2]}]
 
 
 def test_each_message_is_a_copy_and_keeps_the_id_of_the_one_that_came(flow):
-    run = flow.run()
+    run = flow.run(pins=True)
     run.send("work", {"_msgid": "x"})
     run.send("work", {"_msgid": "y"})
     run.wait()
@@ -38,7 +38,7 @@ def test_each_message_is_a_copy_and_keeps_the_id_of_the_one_that_came(flow):
 
 def test_a_pinned_node_with_a_mistake_in_it_runs_all_the_same(flow):
     flow.update("start", {"vgd": {"pin": [[{"payload": 5}]]}})
-    run = flow.run()
+    run = flow.run(pins=True)
     run.send("start")
     run.wait()
     assert run.counters()["out"].received == 2

@@ -23,7 +23,7 @@ def pin_on_canvas(flow, **options):
 
 
 def output(flow):
-    with flow.run() as run:
+    with flow.run(pins=True) as run:
         run.send("go")
         run.wait()
         return run.values("out")

@@ -1,14 +1,18 @@
-"""`output` follows the edits since a run, or warns. Any other warning fails these tests."""
+"""`output` follows edits and changed files, or raises. Any warning fails these tests."""
 
+import sqlite3
+from contextlib import closing
 from pathlib import Path
 
 import pandas as pd
 import pytest
 
 from vgd_kernel import Flow, col
-from vgd_kernel.model.errors import RunFailedError
+from vgd_kernel.model.errors import FlowError, RunFailedError
+from vgd_kernel.notebook.loop import engine_loop
+from vgd_kernel.services.inspection.node_data import DataQuestions
 
-pytestmark = [pytest.mark.filterwarnings("error::UserWarning"), pytest.mark.exhaustive]
+pytestmark = pytest.mark.filterwarnings("error::UserWarning")
 
 
 @pytest.fixture
@@ -60,30 +64,28 @@ def test_another_path_is_an_edit(flow):
     assert units(large.output()) == [99]
 
 
-def test_user_code_is_replayed_before_an_edit_and_gives_a_warning_after_one(flow):
+def test_user_code_is_replayed_before_an_edit_and_is_an_error_after_one(flow):
     first = above(flow.read_table("sales.csv"), 0)
     last = above(first.python(counted), 40)
     flow.run(wait=True)
     last.configure(col("units") > 60)
     assert units(last.output()) == [80]
     first.configure(col("units") > 90)
-    with pytest.warns(UserWarning, match="was edited") as caught:
-        assert units(last.output()) == [50, 80]
-    assert [each.filename for each in caught] == [__file__]
+    with pytest.raises(FlowError, match=r'been edited.*"counted".*flow\.run\(wait=True\)'):
+        last.output()
     assert Path("calls.txt").read_text() == "x"
 
 
-def test_an_edit_repeats_no_write_and_no_function(flow):
+def test_an_edit_repeats_a_pipe_and_no_write(flow):
     large = above(flow.read_table("sales.csv"), 40)
     written, piped = large.write_table("large.csv"), large.pipe(lambda df: df)
     flow.run(wait=True)
     large.configure(col("units") > 60)
-    for step in (written, piped):
-        with pytest.warns(UserWarning, match="was edited"):
-            assert units(step.output()) == [50, 80]
-    written.configure(path="other.csv")
-    with pytest.warns(UserWarning, match="was edited"):
-        written.output()
+    assert units(piped.output()) == [80]
+    for path in ("large.csv", "other.csv"):
+        written.configure(path=path)
+        with pytest.raises(FlowError, match="been edited"):
+            written.output()
     assert units(pd.read_csv("large.csv")) == [50, 80]
     assert not Path("other.csv").exists()
 
@@ -122,8 +124,20 @@ def test_a_table_that_code_has_sent_is_not_replaced_by_the_file(flow):
     run.wait()
     run.send(large, pd.DataFrame({"units": [45]}))
     large.configure(col("units") > 60)
-    with pytest.warns(UserWarning, match="was edited"):
-        assert units(large.output()) == [45]
+    with pytest.raises(FlowError, match="send it its messages"):
+        large.output()
+    assert units(run.output(large)) == [45]
+
+
+def test_an_edited_stream_gives_its_last_value_with_a_warning(flow):
+    tick = flow.inject(1, repeat=3600)
+    doubled = tick.change(payload=2)
+    flow.run().send(tick)
+    assert doubled.output() == 2
+    doubled.configure(payload=3)
+    with pytest.warns(UserWarning, match="been edited") as caught:
+        assert doubled.output() == 2
+    assert [each.filename for each in caught] == [__file__]
 
 
 def test_an_edit_that_was_deployed_to_the_run_gives_no_warning(flow):
@@ -160,43 +174,99 @@ def test_the_other_output_of_a_recomputed_step_keeps_its_rows(flow):
 
 
 @pytest.mark.parametrize(
-    "change",
-    [lambda: write("sales.csv", 99), lambda: write("sales2.csv", 99), Path("sales.csv").unlink],
-    ids=["modified", "added", "removed"],
+    ("name", "expected"),
+    [("sales.csv", [99]), ("sales2.csv", [50, 80, 99])],
+    ids=["modified", "added"],
 )
 @pytest.mark.parametrize("wait", [True, False])
-def test_a_changed_file_gives_the_value_of_the_run_with_a_warning(flow, change, wait):
-    write("other.csv", 1)
-    large, other = above(flow.read_table("sales*.csv"), 40), flow.read_table("other.csv")
+def test_a_changed_file_is_read_again_and_the_run_keeps_its_value(flow, name, expected, wait):
+    large = above(flow.read_table("sales*.csv").pipe(lambda df: df), 40)
+    large.write_table("large.csv")
     run = flow.run(wait=wait)
     if not wait:
         run.wait()
-    change()
-    with pytest.warns(UserWarning, match=r"sales2?\.csv has changed"):
-        assert units(large.output()) == [50, 80]
-    assert [units(run.output(large)), units(other.output())] == [[50, 80], [1]]
+    write(name, 99)
+    assert units(large.output()) == units(large.output()) == expected
+    assert units(run.output(large)) == units(pd.read_csv("large.csv")) == [50, 80]
 
 
-def test_a_changed_file_is_reported_for_each_result_that_still_has_its_old_rows(flow):
+@pytest.mark.parametrize("has_run", [True, False])
+def test_a_changed_file_repeats_no_code_and_no_write(flow, has_run):
     source = flow.read_table("sales.csv")
-    edited, unedited = above(source, 40), above(source, 70)
-    after_code = above(source.python(counted), 40)
-    flow.run(wait=True)
+    large, coded = above(source, 40), source.python(counted)
+    later = [above(coded, 40), source.write_table("all.csv", append=True)]
+    if has_run:
+        flow.run(wait=True)
+    for step in (large, *later):
+        step.output()
     write("sales.csv", 99)
-    for step in (edited, after_code):
-        step.configure(col("units") > 60)
-    assert units(edited.output()) == [99]
-    for step in (unedited, after_code, after_code):
-        with pytest.warns(UserWarning, match="has changed"):
-            assert units(step.output()) == [80]
+    assert units(large.output()) == [99]
+    for step in later:
+        with pytest.raises(FlowError, match=r"sales\.csv has changed.*flow\.run\(wait=True\)"):
+            step.output()
+    with pytest.raises(FlowError, match="would have to run again"):
+        coded.sort_rows("units").output()
+    assert (Path("calls.txt").read_text(), units(pd.read_csv("all.csv"))) == ("x", [10, 50, 80])
+    flow.run(wait=True)
+    assert units(later[0].output()) == [99]
 
 
-def test_a_changed_file_is_reported_without_a_run_too(flow):
+def test_a_removed_file_is_an_error_until_it_is_back(flow):
     large = above(flow.read_table("sales.csv"), 40)
     large.output()
+    Path("sales.csv").unlink()
+    with pytest.raises(RunFailedError, match=r"sales\.csv"):
+        large.output()
     write("sales.csv", 99)
-    with pytest.warns(UserWarning, match="has changed"):
-        assert units(large.output()) == [50, 80]
+    assert units(large.output()) == [99]
+
+
+def test_file_in_reads_a_changed_file_again(flow):
+    text = flow.inject().file_in("sales.csv")
+    assert "80" in text.output()
+    write("sales.csv", 99)
+    assert "99" in text.output()
+
+
+def test_a_subflow_reads_a_changed_file_again(flow):
+    start = flow.inject()
+    ports = {"in": [{"wires": [{"id": "in"}]}], "out": [{"wires": [{"id": "in", "port": 0}]}]}
+    flow.place("subflow", id="sub", **ports)
+    flow.read_table("sales.csv", id="in", tab="sub", at_start=False)
+    large = above(start >> flow.place("subflow:sub", id="use", z="tab", x=0, y=0, wires=[[]]), 40)
+    flow.run(wait=True)
+    write("sales.csv", 99)
+    assert units(large.output()) == [99]
+
+
+@pytest.mark.parametrize("has_run", [True, False])
+def test_a_query_runs_again_only_if_it_or_its_input_has_changed(flow, has_run):
+    def change(statement):
+        with closing(sqlite3.connect("shop.db", isolation_level=None)) as database:
+            database.execute(statement)
+
+    change("CREATE TABLE sales AS SELECT 1 AS units")
+    stored = flow.sql("SELECT sum(units) AS units FROM sales", file="shop.db")
+    large = above(stored, 0)
+    of_file = flow.read_table("sales.csv").sql("SELECT max(units) AS units FROM payload")
+    if has_run:
+        flow.run(wait=True)
+    assert (units(large.output()), units(pd.DataFrame(of_file.output()))) == ([1], [80])
+    change("INSERT INTO sales VALUES (50)")
+    write("sales.csv", 99)
+    large.configure(col("units") > -1)
+    assert (units(large.output()), units(pd.DataFrame(of_file.output()))) == ([1], [99])
+    stored.configure("SELECT max(units) AS units FROM sales")
+    assert units(large.output()) == [50]
+
+
+def test_the_panel_knows_which_results_were_read_from_a_database(flow):
+    steps = [flow.sql("SELECT 1 AS units"), flow.read_table("sales.csv")]
+    steps += [above(steps[0], 0), steps[0].sql(table="t", file="w.db")]
+    flow.run(wait=True)
+    questions = DataQuestions(flow.inspection.retention)
+    summaries = [engine_loop().call(questions.summary, step.id) for step in steps]
+    assert ["reads_outside" in each for each in summaries] == [True, False, False, False]
 
 
 @pytest.mark.parametrize("wait", [True, False])

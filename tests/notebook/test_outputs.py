@@ -87,7 +87,7 @@ def test_a_replayed_step_leaves_its_context_values(flow):
 
 def test_an_edit_makes_the_later_steps_run_again(flow):
     large = flow.read_table("sales.csv").filter_rows(col("units") > 40)
-    last = large.python(counted)
+    last = large.pipe(lambda df: df)
     assert units(last.output()) == [50, 80]
     large.configure(col("units") > 60)
     assert units(last.output()) == [80]
@@ -98,7 +98,7 @@ def test_an_edit_does_not_make_a_later_write_run_again(flow):
     count = large.sql(table="t", file="w.db").sql("SELECT count(*) AS n FROM t", file="w.db")
     assert count.output() == [{"n": 2}]
     large.configure(col("units") > 60)
-    with pytest.raises(FlowError, match=r"has already run.*flow\.run\(wait=True\)"):
+    with pytest.raises(FlowError, match=r"would have to run again.*flow\.run\(wait=True\)"):
         count.output()
     assert flow.sql("SELECT count(*) AS n FROM t", file="w.db").output() == [{"n": 2}]
 

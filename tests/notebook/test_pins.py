@@ -42,7 +42,7 @@ def rate(flow):
 
 
 def values(flow, *presses, **options):
-    with flow.run(**options) as run:
+    with flow.run(**{"pins": True, **options}) as run:
         for node in presses:
             run.send(node)
         assert run.wait(60)
@@ -94,7 +94,7 @@ def test_a_pinned_reader_that_would_wait_does_not_fire_at_the_start(flow):
 def test_a_pinned_inject_node_fires_on_its_timer(flow):
     flow.add("inject", name="tick", repeat="0.02") >> flow.add("debug", name="out")
     flow.pin("tick", Decimal("1.50"))
-    with flow.run() as run:
+    with flow.run(pins=True) as run:
         ticks = run.messages("out").follow()
         assert [next(ticks)["payload"] for _ in range(3)] == [Decimal("1.50")] * 3
 
@@ -102,7 +102,7 @@ def test_a_pinned_inject_node_fires_on_its_timer(flow):
 def test_a_request_fires_a_pinned_http_in_node_and_is_answered(flow, own_port):
     flow.add("http in", name="hook", url="/hook", method="get") >> flow.add("http response")
     flow.pin("hook", {"payload": "pinned"})
-    flow.run()
+    flow.run(pins=True)
     port = engine_loop().wait(flow.inspection.questions.answer("run.http", {}))["port"]
     assert httpx.get(f"http://127.0.0.1:{port}/hook", trust_env=False, timeout=60).text == "pinned"
 
@@ -110,7 +110,7 @@ def test_a_request_fires_a_pinned_http_in_node_and_is_answered(flow, own_port):
 def test_the_canvas_pins_every_message_of_every_output_wired_or_not(flow):
     code = "n = msg['payload']\nreturn [[{'payload': n}, {'payload': n + 1}], {'res': {n}}, None]"
     flow.add("python", name="work", code=code, outputs=3) >> flow.add("debug", name="out")
-    run = flow.run()
+    run = flow.run(pins=True)
 
     def pin():
         return engine_loop().wait(flow.inspection.questions.answer("peek.pin", {"node": "work"}))
@@ -158,7 +158,7 @@ def test_a_table_in_the_list_format_is_a_table(flow):
 def test_a_truncated_or_unreadable_pin_fails_instead_of_being_sent(flow, fields, text):
     flow.add("read table", name="src", path="t.csv") >> flow.add("debug", name="out")
     flow.update("src", fields)
-    with flow.run() as run:
+    with flow.run(pins=True) as run:
         assert run.wait(60)
         assert run.values("out") == []
         (error,) = [line.text for line in run.logs() if line.level == "error"]
@@ -267,3 +267,14 @@ def test_a_script_that_a_flow_starts_ignores_pins(rate, tmp_path):
     command = ["run", str(outer.save()), "--inject", "script", "--until-idle", "--json"]
     printed = subprocess.check_output([sys.executable, "-m", "vgd_kernel.cli.main", *command])
     assert json.loads(printed)["msg"]["payload"] == "fresh\n"
+
+
+def test_a_script_has_to_say_whether_a_run_uses_pins(rate, monkeypatch):
+    monkeypatch.setattr("vgd_kernel.notebook.pinning.is_unattended", lambda: False)
+    with pytest.raises(FlowError, match=r'"fetch" is pinned.*pins=False.*pins=True'):
+        rate.run()
+    assert rate.live is None
+    assert rate.run(wait=True).values("out") == values(rate, "go", pins=False) == ["fresh"]
+    assert values(rate, "go", pins=True) == ["stale"]
+    monkeypatch.setattr("vgd_kernel.notebook.pinning.notebook_shell", object)
+    assert values(rate, "go", pins=None) == ["stale"]

@@ -850,7 +850,7 @@ class BaseFlow(FlowDocument):
         *,
         strict: bool = False,
         state: State = None,
-        pins: bool = True,
+        pins: bool | None = None,
         keep_data: bool | None = None,
         wait: bool | Literal["auto"] = False,
         parameters: Mapping[str, Any] | None = None,
@@ -869,9 +869,9 @@ class BaseFlow(FlowDocument):
                 these are skipped and the rest of the flow runs.
             state: A file or folder that persists node state and context between runs, or a snapshot
                 (`LiveRun.snapshot`) to resume from. Any run that is using the same file is stopped.
-            pins: Set to False to ignore pins and run those nodes. Unattended runs (jobs, papermill,
-                nbconvert, calls from another flow) and flows with an *offer* node always ignore
-                pins.
+            pins: Whether pinned nodes send their pins instead of running. A notebook uses them by
+                default, and a script has to choose. Unattended runs (jobs, papermill, nbconvert,
+                calls from another flow) and flows with an *offer* node always ignore pins.
             keep_data: How much data to retain for `output` and the data panel. The default retains
                 as much as possible without slowing down the flow. True copies every message, which
                 is slower and uses up to 1 GB. False retains nothing.
@@ -882,17 +882,21 @@ class BaseFlow(FlowDocument):
                 to their types as in a job. They hold for this run; the flow keeps its defaults.
 
         Raises:
-            FlowError: The flow has no such parameter, or a value is of another type.
+            FlowError: A parameter is unknown or of another type, or a script needs ``pins``.
             FlowInvalidError: The flow has errors; nothing was started.
             RunFailedError: With ``wait``, a step has failed.
         """
         if wait == "auto":
             wait = self._has_batch_to_run()
+        if pins is None and not wait:
+            from vgd_kernel.notebook.pinning import refuse_implicit_pins
+
+            refuse_implicit_pins(self)
         run = self._start(
             self,
             strict=strict,
             state=state,
-            pins=pins and not wait,
+            pins=pins is not False and not wait,
             keep_data=keep_data,
             mode="job" if wait else "live",
             parameters=RunParameters.checked(self, parameters or {}, self.name),
@@ -923,9 +927,8 @@ class BaseFlow(FlowDocument):
         need. They reuse earlier results, and a live run keeps running. For the arguments, see
         `LiveRun.output`.
 
-        After an edit, built-in table steps are computed again. If updating the last run's value
-        would run your code or have a side effect, or if only a file has changed, you get that value
-        with a warning.
+        After an edit or a change of a file, *pipe* and the built-in steps that read or compute run
+        again. The result of an unchanged query or URL stays that of its run.
 
         Raises:
             UnknownNodeError: The node does not exist.
@@ -948,7 +951,7 @@ class BaseFlow(FlowDocument):
         """Return a run of the whole flow as it is now: the live one, updated, or a new one."""
         live = self.live
         if live is None or live.part is not None:
-            return self.run()
+            return self.run(pins=True)
         if live.document.revision() != self.revision():
             live.deploy(self)
             if self._backend is not None:
@@ -1086,7 +1089,7 @@ class BaseFlow(FlowDocument):
 
         engine_loop().call(self.inspection.recordings.start, limit)
         if self.live is None:
-            self.run()
+            self.run(pins=True)
         return FlowRecording(cast("Flow", self))
 
     def node(self, function: Callable[..., Any] | None = None, /, **facts: Any) -> Any:
@@ -1116,14 +1119,14 @@ class BaseFlow(FlowDocument):
         """
         if self.live is not None:
             return self.live.call(msg, **where)
-        with self.run() as run:
+        with self.run(pins=True) as run:
             return run.call(msg, **where)
 
     async def acall(self, msg: Message | Any = None, **where: Any) -> Message:
         """The async version of `call`."""
         if self.live is not None:
             return await self.live.acall(msg, **where)
-        async with self.run() as run:
+        async with self.run(pins=True) as run:
             return await run.acall(msg, **where)
 
     def map(self, items: Iterable[Any], **where: Any) -> list[Any]:
@@ -1133,14 +1136,14 @@ class BaseFlow(FlowDocument):
         """
         if self.live is not None:
             return self.live.map(items, **where)
-        with self.run() as run:
+        with self.run(pins=True) as run:
             return run.map(items, **where)
 
     async def amap(self, items: Iterable[Any], **where: Any) -> list[Any]:
         """The async version of `map`."""
         if self.live is not None:
             return await self.live.amap(items, **where)
-        async with self.run() as run:
+        async with self.run(pins=True) as run:
             return await run.amap(items, **where)
 
     # Pins

@@ -4,8 +4,9 @@ A result comes from the flow's last run if that has one. Otherwise the steps tha
 run in a short run of their own, next to any live run (`upstream_steps`). Its results are added to
 the flow's retained data, where the canvas and later calls find them.
 
-After an edit, a result of the last run is computed again in the same way, provided that this runs
-no user code and has no side effect. A result that is out of date comes with a warning.
+After an edit or a change of a file, a result is computed again in the same way. If that would
+repeat a step that may have a side effect, it is an error. Only a stream's last value is returned
+although it is out of date, with a warning.
 """
 
 from __future__ import annotations
@@ -22,7 +23,6 @@ from vgd_kernel.engine.planning.compile import Plan, compile_flow
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.catalog.labels import reported_name
 from vgd_kernel.model.checks.validation import check
-from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.document.pins import PinReader, pins_of
 from vgd_kernel.model.document.staleness import definitions_of, outdated
 from vgd_kernel.model.document.wiring import Wiring
@@ -33,6 +33,7 @@ from vgd_kernel.notebook.live_run import IDLE_WAIT_S, LiveRun
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.node_values import Side
 from vgd_kernel.notebook.pinning import report_pins, with_usable_pins
+from vgd_kernel.notebook.run_errors import RUN_AGAIN
 from vgd_kernel.notebook.run_parameters import DEFAULTS
 from vgd_kernel.notebook.run_warnings import PrintedWarnings, log_problems
 from vgd_kernel.services.file_versions import FileVersions
@@ -49,6 +50,8 @@ from vgd_kernel.toolkit.units.times import Duration, to_seconds
 if TYPE_CHECKING:
     from vgd_kernel.notebook.base_flow import BaseFlow
     from vgd_kernel.notebook.upstream_steps import EarlierResult, UpstreamSteps
+
+_EDITED = "it or a step before it has been edited"
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,10 +71,15 @@ class _Origin:
         """Return the files behind a node's result that have changed since."""
         wiring = Wiring.of(self.document, links=True, disabled=False)
         last = [node] if side == "output" else wiring.senders(node)
+        has_subflows = any(entry["type"] == "subflow" for entry in self.document)
         changed: set[Path] = set()
         for id in wiring.upstream(last, until=self.replayed):
             earlier = self.replayed.get(id)
-            changed |= earlier.changed_files(id) if earlier else self.files.changed(id)
+            if earlier:
+                changed |= earlier.changed_files(id)
+            else:
+                readers = node_values.with_inner_ids(self.document, [id]) if has_subflows else [id]
+                changed.update(*map(self.files.changed, readers))
         return changed
 
 
@@ -144,7 +152,7 @@ class FlowOutputs:
 
         Raises:
             RunFailedError: A step that leads to the node has failed.
-            FlowError: There is no result, and the steps cannot run.
+            FlowError: There is no current result, and the steps cannot run.
         """
         run = self._flow._run
         if run is not None and self._has_node(run, node, side):
@@ -175,7 +183,7 @@ class FlowOutputs:
     def _newer_data(
         self, run: LiveRun, node: str, side: Side, timeout_s: Duration
     ) -> NodeData | None:
-        """Return a node's data after the edits since a run, or None to use the run's data."""
+        """Return a node's data after the changes since a run, or None to use the run's data."""
         flow, retention = self._flow, self._flow.inspection.retention
         flow.take_edits()
         if run.document is not self._deployed:
@@ -186,44 +194,60 @@ class FlowOutputs:
         origin = self._origins.get(outermost)
         if origin is None or outermost not in flow:
             return None
+        cause = _EDITED
         if outermost not in outdated(definitions_of(origin.document), definitions_of(flow)):
             latest = engine_loop().call(retention.node_data, id)
             if latest is not None and node_values.has_value(latest, side):
-                _warn_of_changed_files(name, origin.changed_files(outermost, side))
-                return latest if retention.has_added(id) else None
+                if not (files := origin.changed_files(outermost, side)):
+                    return latest if retention.has_added(id) else None
+                cause = _has_changed(files)
         flow.settle()
-        may_run = id == outermost and to_seconds(timeout_s)
-        if may_run and (steps := self._steps_after_edit(run, id, side)):
-            return self._run(steps, id, side, timeout_s, like=run)
-        _warn_out_of_date(name, "it or a step before it was edited after the run")
-        return None
+        try:
+            if id != outermost or not to_seconds(timeout_s):
+                raise FlowError(RUN_AGAIN)
+            steps = self._steps_to_update(run, id, side)
+        except FlowError as error:
+            if run.engine.is_batch:
+                raise _out_of_date(name, cause, error) from None
+            _warn_of_edited_stream(name)
+            return None
+        return self._run(steps, id, side, timeout_s, like=run)
 
-    def _steps_after_edit(self, run: LiveRun, id: str, side: Side) -> UpstreamSteps | None:
-        """Return the steps that update a run's result, or None if only a new run may do that."""
-        from vgd_kernel.notebook.upstream_steps import plan_upstream_steps
+    def _steps_to_update(self, run: LiveRun, id: str, side: Side) -> UpstreamSteps:
+        """Return the steps that update a run's result.
+
+        Raises:
+            FlowError: Only a new run may do that.
+        """
+        from vgd_kernel.notebook.upstream_steps import plan_upstream_steps, require_repeatable
 
         document = with_usable_pins(self._flow, pins=run._current.pins)
         plan = compile_flow(document, self._flow.registry, run.engine.options.environment)
         if document.entry(id).get("d") or (run.running and not run.engine.is_batch):
-            return None
-        earlier = engine_loop().call(self.earlier_results)
+            raise FlowError(RUN_AGAIN)
+        earlier = self._results_before(id, plan)
         for step, result in earlier.items():
             if self._origins[step].files.were_changed_by_run(step):
                 earlier[step] = replace(result, has_lost_files=True)
-        try:
-            steps = plan_upstream_steps(document, plan, id, side, earlier)
-        except FlowError:  # it would repeat a side effect
-            return None
-        for step in steps.running:
-            if document.entry(step)["type"].startswith(SUBFLOW_PREFIX):  # it may contain anything
-                return None
-            effect = effect_of(plan.nodes[step].config if step in plan.nodes else None)
-            if not (effect.is_cached or effect.kind == "computes") or step in plan.listeners():
-                return None
+        steps = plan_upstream_steps(document, plan, id, side, earlier)
+        for step in sorted(steps.running):
+            require_repeatable(step, document, plan)
             inputs = earlier[step].data.inputs if step in earlier else ()
-            if run._current.was_sent_to and not all(port.sender for port in inputs):
-                return None  # its message came from `LiveRun.send`, which no step repeats
+            # No step repeats a message from `LiveRun.send`.
+            was_sent_to = run._current.was_sent_to and not all(port.sender for port in inputs)
+            if was_sent_to or step in plan.listeners():
+                raise FlowError("Run the flow again, and send it its messages.")
         return steps
+
+    def _results_before(self, id: str, plan: Plan) -> dict[str, EarlierResult]:
+        """Like `earlier_results`, but those that lead to a node are stale after a file's change."""
+        earlier = engine_loop().call(self.earlier_results)
+        for step in Wiring.of(self._flow, links=True, disabled=True).upstream([id]):
+            # A cached step always runs again, so its files need no look.
+            is_cached = step in plan.nodes and effect_of(plan.nodes[step].config).is_cached
+            if step in earlier and not is_cached and self._origins[step].changed_files(step):
+                earlier[step] = replace(earlier[step], is_stale=True)
+        return earlier
 
     def _compute(self, node: str, side: Side, timeout_s: Duration) -> NodeData:
         """Return the data of an earlier run if it is still valid, or else run the steps."""
@@ -232,20 +256,30 @@ class FlowOutputs:
         flow = self._flow
         flow.settle()
         id = node_values.running_id(flow, node)
-        earlier = engine_loop().call(self.earlier_results)
         name = node_values.name_in_errors(flow, node)
-        own = earlier.get(id)
-        if own is not None and not own.is_stale and node_values.has_value(own.data, side):
-            _warn_of_changed_files(name, self._origins[id].changed_files(id, side))
-            return own.data
+        own, cause = engine_loop().call(self.earlier_results).get(id), ""
+        if own is not None and node_values.has_value(own.data, side):
+            if own.is_stale:
+                cause = _EDITED
+            elif files := self._origins[id].changed_files(id, side):
+                cause = _has_changed(files)
+            else:
+                return own.data
         is_node = id in flow and "wires" in flow.entry(id)
         if not is_node or not to_seconds(timeout_s):
+            if cause:
+                raise _out_of_date(name, cause, RUN_AGAIN)
             raise FlowError(f'Node "{name}" has no result yet. Call flow.run(wait=True) first.')
         if side == "output" and not flow.entry(id)["wires"]:
             raise FlowError(f'Node "{name}" has no output. Use input() for what it received.')
         document = with_usable_pins(flow, pins=True)
         plan = compile_flow(document, flow.registry, {})
-        steps = plan_upstream_steps(document, plan, id, side, earlier)
+        try:
+            steps = plan_upstream_steps(document, plan, id, side, self._results_before(id, plan))
+        except FlowError as error:
+            if not cause:
+                raise
+            raise _out_of_date(name, cause, error) from None
         self._refuse_stream(steps, plan, name)
         return self._run(steps, id, side, timeout_s)
 
@@ -332,8 +366,6 @@ class FlowOutputs:
             run._run_to_end(None if timeout_s == IDLE_WAIT_S else to_seconds(timeout_s))
         finally:
             self._keep_results(run, steps, origin)
-        if files := origin.changed_files(id, side):
-            _warn_of_changed_files(node_values.name_in_errors(flow, id), files)
         return engine_loop().call(node_values.data_of, inspection.retention, id, id)
 
     def _contexts(self) -> dict[str, Any] | None:
@@ -369,18 +401,21 @@ class FlowOutputs:
             flow._backend.show_steps(run, steps.running)
 
 
-def _warn_of_changed_files(name: str, files: Collection[Path]) -> None:
-    if files:
-        _warn_out_of_date(name, f"{min(files).name} has changed since it was read")
+def _has_changed(files: Collection[Path]) -> str:
+    return f"{min(files).name} has changed since it was read"
 
 
-def _warn_out_of_date(name: str, cause: str) -> None:
+def _out_of_date(name: str, cause: str, obstacle: object) -> FlowError:
+    return FlowError(f'The result of node "{name}" is out of date, because {cause}. {obstacle}')
+
+
+def _warn_of_edited_stream(name: str) -> None:
     # Python shows a warning once for each line, so it must name the user's line and not ours.
     frame, level = inspect.currentframe(), 1
     while frame is not None and frame.f_globals.get("__name__", "").startswith("vgd_kernel."):
         frame, level = frame.f_back, level + 1
     warnings.warn(
-        f'The result of node "{name}" may be out of date, because {cause}. Run the flow again to '
-        "update it, for example with flow.run(wait=True).",
+        f'The result of node "{name}" may be out of date, because {_EDITED}. Run the flow again '
+        "to update it.",
         stacklevel=level,
     )

@@ -1,8 +1,8 @@
 """Decides whether a run uses pinned data: only interactive runs and plain scripts do.
 
 Deployments, ``vgd run``, flow jobs and test cases never get here. Everything else starts a flow
-with `Flow.run`, so this module has to identify the caller. A plain script uses pins because it is a
-place to develop a flow. Every run that uses them reports that on standard error.
+with `Flow.run`, so this module has to identify the caller. A plain script may develop a flow or
+deliver its results, so it has to choose. Every run that uses pins reports that on standard error.
 """
 
 import contextlib
@@ -13,7 +13,10 @@ from pathlib import PurePath
 
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.document.pins import pins_of, truncation_of, without_pins
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.registry import entry_name, has_role
+from vgd_kernel.notebook.drawn.notebook import notebook_shell
+from vgd_kernel.notebook.front_ends import MarimoCell
 from vgd_kernel.notebook.server_execution import is_interactive
 from vgd_kernel.settings import whole_environment
 from vgd_kernel.toolkit.runtime.node_code import is_node_code
@@ -70,6 +73,18 @@ def with_usable_pins(document: FlowDocument, *, pins: bool) -> FlowDocument:
         logger.warning("%s", reason)
         return cleared
     return document
+
+
+def refuse_implicit_pins(document: FlowDocument) -> None:
+    """Raise a `FlowError` if a run outside a kernel would use pins, which a script never shows."""
+    pinned = [entry for entry in document if pins_of(entry) is not None and not entry.get("d")]
+    if not pinned or notebook_shell() is not None or MarimoCell.current() is not None:
+        return
+    if not (is_unattended() or why_pins_are_ignored(document)):
+        raise FlowError(
+            f'Node "{entry_name(pinned[0])}" is pinned. Call run(pins=False) to run all nodes, or '
+            "run(pins=True) to use the pinned data, which then also reaches the steps that write."
+        )
 
 
 def why_pins_are_ignored(document: FlowDocument) -> str:

@@ -13,6 +13,8 @@ from vgd_kernel.toolkit.security.redaction import redact_code
 MAX_FRAMES = 20
 """The innermost frames that are shown, so that an endless recursion does not fill the screen."""
 
+RUN_AGAIN = "Call flow.run(wait=True) to run the whole flow again."
+
 
 def failure_lines(run: Run, failures: Sequence[Failure]) -> list[str]:
     """Return a line for each failure, but one for all the nodes that lack the same package."""

@@ -13,19 +13,19 @@ from typing import Any
 from vgd_kernel.engine.planning.compile import Plan
 from vgd_kernel.model import FlowDocument, Message
 from vgd_kernel.model.catalog.labels import reported_name
+from vgd_kernel.model.catalog.type_names import builtin_type
+from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.document.partial_runs import dead_end, partial_flow
 from vgd_kernel.model.document.pins import Pin, pins_of
 from vgd_kernel.model.document.wiring import Wiring
 from vgd_kernel.model.errors import FlowError, RunFailedError
 from vgd_kernel.model.node import Node
-from vgd_kernel.notebook.node_values import Side
-from vgd_kernel.notebook.run_errors import with_traceback_of
+from vgd_kernel.notebook.node_values import Side, with_inner_ids
+from vgd_kernel.notebook.run_errors import RUN_AGAIN, with_traceback_of
 from vgd_kernel.services.inspection.node_data import NodeData
 from vgd_kernel.services.inspection.snapshots import private_message
 from vgd_kernel.services.pins import read_pin
-from vgd_kernel.toolkit.runtime.repetition import effect_of
-
-_RUN_AGAIN = "Call flow.run(wait=True) to run the whole flow again."
+from vgd_kernel.toolkit.runtime.repetition import effect_of, writes_or_runs_code
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,7 +33,7 @@ class EarlierResult:
     """What a node did when it last ran.
 
     Attributes:
-        is_stale: It, or something that it depends on, has been edited since.
+        is_stale: It, or something that it depends on, has changed since.
         is_edited: Its own settings or input wires have been edited since.
         error: The first exception that it raised and that nothing caught.
         has_lost_files: Its run has overwritten or moved the files that it read.
@@ -88,8 +88,11 @@ def plan_upstream_steps(
         entry = document.entry(id)
         if id in running or id in replayed or entry.get("d"):
             continue
-        messages = _messages_to_replay(entry, plan, earlier.get(id))
+        result = earlier.get(id)
+        messages = _messages_to_replay(entry, plan, result)
         if messages is None:
+            if result is not None and result.is_stale and not result.is_edited:
+                require_repeatable(id, document, plan)
             running.add(id)
             pending += wiring.senders(id)
         else:
@@ -109,6 +112,23 @@ def plan_upstream_steps(
     )
 
 
+def require_repeatable(id: str, document: FlowDocument, plan: Plan) -> None:
+    """Raise a `FlowError` unless a step is *pipe*, or a built-in one that reads or computes."""
+    is_instance = document.entry(id)["type"].startswith(SUBFLOW_PREFIX)
+    for each in sorted(with_inner_ids(document, [id])) if is_instance else [id]:
+        config = _config(plan, each)
+        if config is None or plan.nodes[each].entry["type"].startswith(SUBFLOW_PREFIX):
+            continue  # it does not run, or only passes messages on
+        type = builtin_type(config)
+        is_harmless = effect_of(config).is_cached or not writes_or_runs_code(config)
+        if type != "pipe" and not (type and is_harmless):
+            name = reported_name(plan.nodes[each].entry, config.__class__)
+            raise FlowError(
+                f'Step "{name}" would have to run again, which could repeat a write or a request. '
+                f"{RUN_AGAIN}"
+            )
+
+
 def _config(plan: Plan, id: str) -> Node | None:
     return plan.nodes[id].config if id in plan.nodes else None
 
@@ -126,11 +146,6 @@ def _messages_to_replay(
         return None
     name = reported_name(entry, type(config) if config else None)
     if earlier.is_stale:
-        if effect.kind == "writes" and not effect.is_repeatable:
-            raise FlowError(
-                f'Step "{name}" has already run, and a step before it has changed since. Running '
-                f"it again could repeat a write or a request. {_RUN_AGAIN}"
-            )
         return None
     data = earlier.data
     is_whole = bool(data.outputs) and all(port.is_whole for port in data.outputs)
@@ -139,12 +154,12 @@ def _messages_to_replay(
     if effect.is_repeatable:
         return None
     if data.errors:
-        text = f'Step "{name}" failed: {data.errors[0].text}\n{_RUN_AGAIN}'
+        text = f'Step "{name}" failed: {data.errors[0].text}\n{RUN_AGAIN}'
         if entry.get("code"):
             text += " If you have changed its function, run the cell that adds the step again."
         raise with_traceback_of(RunFailedError(text), earlier.error, entry)
     raise FlowError(
-        f'Step "{name}" has already run, but its output was too large to retain. {_RUN_AGAIN}'
+        f'Step "{name}" has already run, but its output was too large to retain. {RUN_AGAIN}'
     )
 
 

@@ -1,4 +1,4 @@
-"""Remembers the files that a batch has read, so that `Flow.output` can report a later change."""
+"""Remembers the files that a batch has read, so that `Flow.output` can follow a later change."""
 
 import asyncio
 import threading

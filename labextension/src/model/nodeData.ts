@@ -45,6 +45,8 @@ export interface NodeData {
   /** False for viewers, because a search would reveal hidden cells. */
   readonly may_search?: boolean;
   readonly note: string;
+  /** The node reads a database or a URL, whose changes go unnoticed. */
+  readonly reads_outside?: boolean;
 }
 
 export interface TableColumn {

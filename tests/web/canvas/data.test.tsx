@@ -109,6 +109,12 @@ describe('the data panel', () => {
     expect(screen.getByTestId('data-size').textContent).toBe('1,000,000 rows × 2 columns');
   });
 
+  it('shows when a query was read', async () => {
+    const outputs = [port(1, { ...message(1, 'table'), time: Date.UTC(2026, 5, 15) / 1000 })];
+    await show({ ...TABLE, 'data.node': () => data({ outputs, reads_outside: true }) });
+    expect((await screen.findByTestId('data-read-at')).textContent).toMatch(/^Read .*2026/);
+  });
+
   it('has no search box for a viewer', async () => {
     const outputs = [port(1, message(1, 'table'))];
     await show({ ...TABLE, 'data.node': () => data({ outputs, may_search: false }) });

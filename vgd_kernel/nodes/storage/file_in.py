@@ -30,6 +30,7 @@ from vgd_kernel.nodes.storage._files import ENCODING_HINT
 from vgd_kernel.toolkit.js.kinds import ErrorValue
 from vgd_kernel.toolkit.runtime.append_log import recorder_of
 from vgd_kernel.toolkit.runtime.folders import Input, inputs_named
+from vgd_kernel.toolkit.runtime.read_files import note_read
 
 CHUNK_BYTES = 64 * 1024
 """The read size, the same as for Node.js streams."""
@@ -129,6 +130,7 @@ class FileIn(Node):
                 if name:
                     msg["filename"] = name
                     path, began_s = place(name), time.time()
+                    await note_read(ctx, path, lambda: [Path(path)])
                     await self._read(ctx, msg, path)
                     if recorder:
                         await asyncio.to_thread(recorder.read, path, began_s)

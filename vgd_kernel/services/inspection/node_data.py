@@ -40,6 +40,7 @@ from vgd_kernel.services.inspection.table_view import (
     is_table,
     unknown_role,
 )
+from vgd_kernel.toolkit.runtime.repetition import effect_of, writes_or_runs_code
 from vgd_kernel.toolkit.security.redaction import redact
 from vgd_kernel.toolkit.values.deferred import Deferred, computed
 from vgd_kernel.toolkit.values.preview import picture_type, preview
@@ -236,6 +237,7 @@ class DataQuestions:
             "error_count": max(data.error_count, len(data.errors)),
             "has_display": data.display is not None,
             "note": data.note,
+            **({"reads_outside": True} if _reads_outside(data) else {}),
         }
 
     def find(self, node: str, ref: str) -> RetainedMessage:
@@ -363,6 +365,14 @@ class DataQuestions:
 
     def _display(self, node: str) -> Any:
         return to_jsonable((self._source.node_data(node) or NodeData()).display)
+
+
+def _reads_outside(data: NodeData) -> bool:
+    """Return whether a node reads from a source whose changes go unnoticed, such as a database."""
+    if (config := data.plan.config if data.plan else None) is None:
+        return False
+    effect = effect_of(config)
+    return not (effect.is_cached or effect.kind == "computes" or writes_or_runs_code(config))
 
 
 def _messages(data: NodeData) -> Iterator[tuple[str, RetainedMessage]]:

@@ -1,4 +1,4 @@
-"""Lets a node name the files that it reads, so that `Flow.output` can report a later change."""
+"""Lets a node name the files that it reads, so that `Flow.output` can follow a later change."""
 
 from collections.abc import Callable, Iterable
 from pathlib import Path

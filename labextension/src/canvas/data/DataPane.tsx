@@ -44,6 +44,8 @@ interface PaneProps {
 const SHARED =
   'This value contains an object that was not copied, so downstream nodes may have changed it.';
 
+const TIME_OF_READING = { dateStyle: 'medium', timeStyle: 'short' } as const;
+
 const LEGEND_HEIGHT = 24;
 
 const keyOf = ({ sender, port }: DataPort): string => `${sender}/${port}`;
@@ -113,6 +115,15 @@ export function DataPane(props: PaneProps): JSX.Element {
           <SearchBox query={query} onQuery={setQuery} />
         ) : null}
         {warnings.button}
+        {side === 'out' && data.reads_outside && message ? (
+          <span
+            className="vgd-quiet"
+            title="Run the flow to read again."
+            data-testid="data-read-at"
+          >
+            Read {new Date(message.time * 1000).toLocaleString([], TIME_OF_READING)}
+          </span>
+        ) : null}
         <span className="vgd-spring" />
         {ownKind && ownKind !== 'message' && !host.capabilities.rows ? (
           <button

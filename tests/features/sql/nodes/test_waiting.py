@@ -27,7 +27,7 @@ def column(query):
 
 
 def finish(flow):
-    with flow.run() as run:
+    with flow.run(pins=True) as run:
         assert run.wait(60)
         return run.verdict()
 

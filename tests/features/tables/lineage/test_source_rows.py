@@ -224,7 +224,7 @@ def test_a_trace_of_a_stream_follows_its_last_table():
     flow = Flow()
     large = flow.add("filter rows", mode="expression", expression="n > 1")
     total = large.group_rows(n=col("n").sum())
-    with flow.run() as run:
+    with flow.run(pins=True) as run:
         run.send(large, [{"n": 1}, {"n": 2}])
         run.send(large, [{"n": 0}, {"n": 5}, {"n": 6}])
         assert total.source_rows(0)["message"]["n"].to_dict() == {2: 5, 3: 6}
@@ -238,17 +238,15 @@ def test_a_formula_over_other_rows_is_followed_by_its_own_row(sales):
     ]
 
 
-def test_a_changed_file_is_reported_and_the_rows_are_those_that_were_read(sales):
+def test_a_trace_follows_a_changed_file(sales):
     largest = sales.sort_rows(col("units").desc(), limit=1)
     sales.flow.run(wait=True)
-    Path("sales.csv").write_text("shop,day,units,tags\n")
+    Path("sales.csv").write_text("shop,day,units,tags\nPier,2024-01-01,99,a\n")
 
-    with pytest.warns(UserWarning, match="sales.csv has changed") as warned:
-        sources = largest.source_rows(0)
+    sources = largest.source_rows(0)
 
-    assert warned[0].filename == __file__
-    assert sources["sales.csv"]["units"].to_dict() == {("sales.csv", 5): 7}
-    assert "sales.csv has changed since it was read" in sources.notes[0]
+    assert sources["sales.csv"]["units"].to_dict() == {("sales.csv", 2): 99}
+    assert not sources.notes
 
 
 def test_a_trace_follows_an_edit(sales):
@@ -292,9 +290,8 @@ def test_tables_that_were_too_large_to_retain_are_computed_again(in_empty_folder
 
     assert numbers(last, 0) == [20_001]
     assert list(large.dropped_rows()["n"]) == [0, 1]
-    Path("sales.csv").write_text("n\n1\n")
-    with pytest.warns(UserWarning, match="changed"), pytest.raises(FlowError, match="has changed"):
-        last.source_rows(0)
+    Path("sales.csv").write_text("n\n1\n7\n")
+    assert numbers(last, 0) == [3]
 
 
 @pytest.mark.integration

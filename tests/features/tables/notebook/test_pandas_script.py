@@ -173,7 +173,7 @@ def test_a_report_from_file_to_file_writes_the_same_as_a_script(tmp_path):
     assert "2024,Köln,1203.75" in written
 
 
-def test_tables_are_appended_from_the_top_of_the_canvas_with_their_integers():
+def test_tables_are_appended_in_the_order_of_their_wires_with_their_integers():
     flow = Flow("stack")
     append = flow.add("append tables", name="plain")  # also the name of a function in scripts
     append >> flow.add("debug")
@@ -181,7 +181,7 @@ def test_tables_are_appended_from_the_top_of_the_canvas_with_their_integers():
         rows = json.dumps([{"n": 2**60 + y}, {"n": None}])
         flow.add("inject", name=name, payload=rows, payloadType="json", x=100, y=y) >> append
     (table,) = results(flow, "a", "b", "c")
-    assert table["n"].dropna().is_monotonic_increasing
+    assert list(table["n"].dropna() - 2**60) == [300, 100, 200]
     assert variables(flow.to_python("pandas"))["df_plain"].equals(table)
 
 

@@ -54,7 +54,7 @@ class _LiveSteps:
 
     def _steps(self) -> GraphSteps:
         with self._starting:
-            run = (self._flow.live or self._flow.run()).engine
+            run = (self._flow.live or self._flow.run(pins=True)).engine
         steps = run.shared_state.shared.get(self._start)
         if not isinstance(steps, GraphSteps):
             reason = next(iter(run.reasons(self._start)), "it was added after the live run started")
