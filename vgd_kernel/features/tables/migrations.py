@@ -4,8 +4,23 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
+from vgd_kernel.model.document.wiring import inputs_of
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.migrations.steps import Fields
+
+
+def present_order(entry: Fields, flow: Mapping[str, Fields]) -> Fields:
+    """List the inputs of *append tables*, which were read from the top down."""
+
+    def placed(node: Fields) -> Fields:
+        """Give a subflow's instance the position of the inner node that sends."""
+        match flow.get(node["type"].removeprefix("subflow:")):
+            case {"type": "subflow", "out": [{"wires": [{"id": str(id)}, *_]}, *_]} if id in flow:
+                return {**node, "x": flow[id].get("x"), "y": flow[id].get("y")}
+        return node
+
+    order = inputs_of(entry["id"], {id: placed(node) for id, node in flow.items()})
+    return {"order": order} if len(order) > 1 else {}
 
 
 def dates_with_times(entry: Fields, flow: Mapping[str, Fields]) -> Fields:

@@ -55,22 +55,6 @@ def _listed(value: Any) -> list[Any]:
     return value if isinstance(value, list) else []
 
 
-def _present_order(entry: Fields, flow: Mapping[str, Fields]) -> Fields:
-    """List the inputs of *append tables*, which were read from the top down."""
-    # `wiring` imports `FlowDocument`, which imports this module.
-    from vgd_kernel.model.document.wiring import inputs_of
-
-    def placed(node: Fields) -> Fields:
-        """Give a subflow's instance the position of the inner node that sends."""
-        match flow.get(node["type"].removeprefix("subflow:")):
-            case {"type": "subflow", "out": [{"wires": [{"id": str(id)}, *_]}, *_]} if id in flow:
-                return {**node, "x": flow[id].get("x"), "y": flow[id].get("y")}
-        return node
-
-    order = inputs_of(entry["id"], {id: placed(node) for id, node in flow.items()})
-    return {"order": order} if len(order) > 1 else {}
-
-
 _WITH_FORMULAS = (
     "add column", "filter rows", "group rows", "pivot table", "resample", "sort rows", "window",
 )  # fmt: skip
@@ -79,7 +63,7 @@ MIGRATIONS = (
     Migration(1, "anomaly", rewrite=_without_episodes),
     Migration(1, "add column", {"more": []}),
     *(Migration(2, type, rewrite="dates_with_times") for type in _WITH_FORMULAS),
-    Migration(2, "append tables", rewrite=_present_order, undigested=("order",)),
+    Migration(2, "append tables", rewrite="present_order", undigested=("order",)),
     Migration(1, "ask a person", {"public": False, "outputs": 1}),
     Migration(1, "chat model", {"api": ""}),
     Migration(1, "dates and texts", {"into": []}),
