@@ -44,6 +44,7 @@ class CleaningRow(TypedDict, total=False):
     decimal: Literal[".", ","]
     by: Sequence[str]
     keep_words: bool
+    mixed_units: bool
 
 class ConditionRow(TypedDict, total=False):
     column: str
@@ -911,11 +912,11 @@ class _SharedMethods:
         types: str | Sequence[str | TypeOfColumnRow] | Mapping[str, str | type] | None = None,
         keep_types: bool = False, header_row: float | str | None = None,
         header_rows: float | str | None = None, footer_rows: float | str | None = None,
-        quoted: bool = True, on_misfit: Literal["warn", "fail"] = "warn", at_start: bool = True,
+        quoted: bool = True, on_misfit: Literal["warn", "fail"] = "fail", at_start: bool = True,
         file_column: str = "", join_columns: bool = False, na_values: Sequence[str] | None = None,
-        headers: Mapping[str, str] | None = None, token_header: str = "",
-        s3_key_id: str | None = None, s3_secret: str | None = None, token: str | None = None,
-        description: str | None = None, disabled: bool | None = None,
+        merged_once: Sequence[str] | None = None, headers: Mapping[str, str] | None = None,
+        token_header: str = "", s3_key_id: str | None = None, s3_secret: str | None = None,
+        token: str | None = None, description: str | None = None, disabled: bool | None = None,
         wait_for_inputs: bool | None = None, retries: int | None = None,
         retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,

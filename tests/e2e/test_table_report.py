@@ -153,7 +153,7 @@ def build_report(user: User, name: str) -> tuple[Locator, Locator]:
     expect(preview.get_by_role("columnheader").filter(has_text="distinct")).to_have_count(4)
     picture(page, "report-read")
     user.form.get_by_test_id("section-Running").click()
-    user.choose("onMisfit", "Stop with an error")
+    user.choose("onMisfit", "Warn and continue")
 
     user.add_next("filter")
     user.choose("rules.0.column", "Filiale")

@@ -83,7 +83,8 @@ def test_bad_cells_and_a_renamed_column_are_explained(lab: Lab, page: Page) -> N
     (lab.root / "fares.csv").write_text("Station,Fare\nA,1\nA,2.5\nB,#REF!\nB,4\nC,5\nC,6\n")
     cell = """from vgd_kernel import Flow, col
 flow = Flow("fares")
-rides = flow.read_table("fares.csv", name="read").filter_rows(col("Station") != "C")
+rides = flow.read_table("fares.csv", on_misfit="warn", name="read")
+rides = rides.filter_rows(col("Station") != "C")
 rides.group_rows("Station", total=col("Fare").sum(), name="sums").sort_rows("Station", name="last")
 flow"""
     editor = open_canvas(page, lab, write_notebook(lab, "renamed.ipynb", cell), "read")

@@ -97,7 +97,7 @@ def test_troubleshooting_explains_a_misspelled_column_and_a_bad_cell(guide: Guid
     results = run(guide, "1_start/5_problems")
     (problem,) = results["problems"]
     assert 'Did you mean "units"?' in problem
-    assert results["incomplete"] == {"bolts": 9, "valves": 1}
+    assert '"two" in row 3' in results["refusal"]
     assert results["fixed"] == {"bolts": 9, "valves": 3}
 
 

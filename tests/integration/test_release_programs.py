@@ -39,6 +39,8 @@ class Break(NamedTuple):
 #   Break("reference/tables.md", '"export.csv")', '"export.csv", encoding="cp852")', "need `encoding=`"),
 # fmt: off
 BREAKS: list[Break] = [
+    Break("1_start/5_problems.ipynb", 'col("units").sum()', 'col("units").number(strict=False).sum()', "`number(strict=False)`"),
+    Break("reference/tables.md", "summed = amounts.", 'summed = amounts.filter_rows(col("amount") != "open").', "a cell that it cannot read"),
 ]
 # fmt: on
 

@@ -103,11 +103,11 @@ def test_an_ordinary_pipeline_needs_no_trust(models, registry):
 
 
 @pytest.mark.asyncio
-async def test_a_word_in_a_numeric_feature_is_a_missing_value(models, registry):
+async def test_a_marker_in_a_numeric_feature_is_a_missing_value(models, registry):
     trained = TABLE.assign(plan=["1", "2", "3", "other"] * 5)
     estimator = pipeline().fit(trained, LABELS)
     models.add(estimator, "churn")
-    table = trained.assign(age=["1,0", "2,0", "3,0", "unknown"] * 5)
+    table = trained.assign(age=["1,0", "2,0", "3,0", "n/a"] * 5)
     node = Predict(model="churn", column="churn")
     options = RunOptions(services={**runtime_services(), Predictions: RegisteredModels(registry)})
     [[msg]] = (await run_node(node, [{"payload": table}], options=options, timeout_s=120)).outputs

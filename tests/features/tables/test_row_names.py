@@ -22,11 +22,11 @@ def test_the_reader_and_a_later_step_name_the_same_line(tmp_path, more):
     flow = Flow("rows")
     for kind in ("number", "text"):
         table = flow.read_table(
-            str(tmp_path / "fares.csv"), types=[{"column": "fare", "type": kind}]
+            str(tmp_path / "fares.csv"), types=[{"column": "fare", "type": kind}], on_misfit="warn"
         )
     table.filter_rows(col("id") > 0).group_rows("note", total=col("fare").sum())
     texts = {each.name: each.text for each in logs_of(flow) if "4O.10" in each.text}
-    assert '"4O.10" in row 7 is not a number' in texts.pop("group by note")
+    assert '"4O.10" in row 7 instead of a number' in texts.pop("group by note")
     assert [text.split(",")[0] for text in texts.values()] == ["fares.csv: Row 7"]
 
 
@@ -43,7 +43,7 @@ def test_a_chart_names_lines_and_split_rows_have_none(tmp_path):
     (tmp_path / "fares.csv").write_text("# export\ntags,fare\na b c d,1\ne,x\nf,3\n")
     flow = Flow("rows")
     table = flow.read_table(str(tmp_path / "fares.csv"), types=[{"column": "fare", "type": "text"}])
-    table >> flow.add("plot", id="chart", kind="bar", xColumn="tags", yColumns="fare")
+    table >> flow.add("plot", id="chart", kind="scatter", xColumn="tags", yColumns="fare")
     split = flow.add("dates and texts", column="tags", action="rows")
     table >> split
     split.group_rows(total=col("fare").sum())
@@ -53,7 +53,7 @@ def test_a_chart_names_lines_and_split_rows_have_none(tmp_path):
             '"x" in row 4 is not a number'
             in run.output("chart")["layout"]["title"]["subtitle"]["text"]
         )
-        assert any('"x" in row 5 is not a number' in each.text for each in run.logs())
+        assert any('"x" in row 5 instead of a number' in each.text for each in run.logs())
 
 
 def test_the_data_panel_names_types_as_forms_do_and_recognizes_prices_in_text():

@@ -214,8 +214,13 @@ async def test_the_offending_row_is_in_the_input_however_far_down(run, tmp_path,
 @pytest.mark.parametrize(
     ("text", "fields", "number", "cells"),
     [
-        (sales(900, bad_row=700), {"onMisfit": "fail"}, 701, ["thing 700", "broken"]),
-        (sales(30) + "a,1,extra\n" + "b,2\n" * 30, {"onMisfit": "fail"}, 32, ["a", "1", "extra"]),
+        (
+            sales(900, bad_row=700),
+            {"types": [{"column": "price", "type": "number"}]},
+            701,
+            ["thing 700", "broken"],
+        ),
+        (sales(30) + "a,1,extra\n" + "b,2\n" * 30, {}, 32, ["a", "1", "extra"]),
         ("item,price\na,1\nb,one\nc,two\n", {}, 3, ["b", "one"]),
     ],
     ids=["cell", "long row", "step"],

@@ -1444,8 +1444,8 @@ class _Methods(Symbol):
             An empty cell is unequal to every value.
             In polars, not_three is [False, None, True, True].
         """
-    def number(self) -> Column:
-        r"""Converts text to a number.
+    def number(self, *, strict: bool = True) -> Column:
+        r"""Converts text to a number. Other text is an error, or without strict an empty cell.
 
         Example:
             >>> table = Flow().inject({"amount": ["12.50", "8", "1e3", None]})

@@ -97,10 +97,16 @@ class Rules(Symbol):
         code = self._code_with("replace", columns, "values", dict(values))
         return Rule(code, {"action": "replace", "columns": _names(columns), **first, "more": more})
 
-    def to_number(self, *columns: Names, decimal: Literal[".", ","] = ".") -> Rule:
-        """Convert text such as "$1,234.50" to numbers; ``decimal`` is the decimal separator."""
-        code = self._call_code("to_number", *columns, decimal=decimal != "." and decimal)
-        return Rule(code, {"action": "number", "columns": _names(*columns), "decimal": decimal})
+    def to_number(
+        self, *columns: Names, decimal: Literal[".", ","] = ".", mixed_units: bool = False
+    ) -> Rule:
+        """Convert text such as "$1,234.50" to numbers, and other text to empty cells.
+
+        ``decimal`` is the decimal separator. ``mixed_units`` accepts several currencies.
+        """
+        options = {"decimal": decimal != "." and decimal, "mixed_units": mixed_units}
+        row = {"columns": _names(*columns), "decimal": decimal, "mixedUnits": mixed_units}
+        return Rule(self._call_code("to_number", *columns, **options), {"action": "number", **row})
 
     def to_text(self, *columns: Names) -> Rule:
         """Convert to strings."""

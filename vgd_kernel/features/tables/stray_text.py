@@ -1,14 +1,17 @@
-"""Detects and converts numeric columns that a few invalid cells have turned into text."""
+"""Converts the numeric text columns that SQL or a model needs, or refuses their cells."""
 
 import asyncio
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from typing import Any
 
 from vgd_kernel.features.tables.pandas_helpers import functions
 from vgd_kernel.features.tables.steps.columns import numbers
+from vgd_kernel.features.tables.steps.file_rows import input_jumps, numbered_by
+from vgd_kernel.features.tables.steps.gap_notes import MERGED, received_gaps
 from vgd_kernel.features.tables.steps.interpreter import evaluate
 from vgd_kernel.features.tables.steps.step import add_warnings
 from vgd_kernel.features.tables.steps.table import Table
+from vgd_kernel.features.tables.steps.unreadable import refusal, require_values
 from vgd_kernel.model import Context, Message
 
 
@@ -24,13 +27,52 @@ def numeric_text_columns(value: Any) -> list[str]:
     ]
 
 
+def require_readable(frame: Any, *, calculated: Collection[str], compared: Collection[str]) -> None:
+    """Check the text columns that SQL uses, which a database would take for 0 or order as text.
+
+    Args:
+        calculated: The lowercase names that are in arithmetic, or compared with a number.
+        compared: Those in ``<``, ``>``, BETWEEN, min and max.
+
+    Raises:
+        RefusalError: A cell cannot be read.
+    """
+    table, helpers = Table("table", frame), functions()
+    for name in frame.columns if frame.columns.is_unique else ():
+        is_used = isinstance(name, str) and (name.lower() in calculated or name.lower() in compared)
+        if not is_used or table.kind(name) != "text":
+            continue
+        kind = helpers["intended_kind"](column := frame[name])
+        if kind == "text" and name.lower() in calculated:
+            # Another table may have a column of this name, so one without a number is left alone.
+            has_number = helpers["parse_numbers"](column.drop_duplicates().astype(object)).count()
+            kind = "number" if has_number else kind
+        require_values(table, name, "", kind)
+        is_year_first = kind == "date" and helpers["matching_share"](column, r"\d{4}.*") >= 0.5
+        if kind == "date" and not is_year_first:
+            raise refusal(table, name, "", "notation", column.notna().to_numpy())
+
+
+async def require_unmerged(
+    ctx: Context, msg: Message, summed: Callable[[], Collection[str]]
+) -> None:
+    """Refuse sums of the payload's merged numbers; ``summed`` returns their lowercase names."""
+    if gaps := {key: x for key, x in received_gaps(ctx, msg).items() if key[0] == MERGED}:
+        from vgd_kernel.features.tables.steps.join_gaps import check_column_sums  # imports pandas
+
+        frame, lowercase = msg["payload"], await asyncio.to_thread(summed)
+        names = [name for name in frame.columns if str(name).lower() in lowercase]
+        await asyncio.to_thread(check_column_sums, frame, gaps, names, [])
+
+
 async def with_numbers(ctx: Context, msg: Message, frame: Any, names: Sequence[str]) -> Any:
-    """Return a copy with some columns as numbers, and warn about nonnumeric cells."""
+    """Return a copy with some columns as numbers, or raise `RefusalError`."""
     table = Table("table", frame)
     columns, silent = {}, []
     for name in names:
         count = len(table.warnings)
-        columns[name] = await asyncio.to_thread(numbers, table, name, "")
+        with numbered_by(input_jumps(ctx, msg)):
+            columns[name] = await asyncio.to_thread(numbers, table, name, "")
         if len(table.warnings) == count:
             silent.append(name)
     converted = await asyncio.to_thread(evaluate, table.assign(columns), {table.name: frame})

@@ -25,6 +25,11 @@ class Migration(NamedTuple):
     undigested: tuple[str, ...] = ()
 
 
+def _failing_on_misfits(entry: Fields, flow: Mapping[str, Fields]) -> Fields:
+    """Give *read table* its new default, because the old one emptied cells."""
+    return {"onMisfit": "fail"} if entry.get("onMisfit") == "warn" else {}
+
+
 def _without_episodes(entry: Fields, flow: Mapping[str, Fields]) -> Fields:
     """Keep the routing of an *anomaly* node that was saved with all fields, before episodes."""
     if entry.keys() >= {"threshold", "noise", "gap_s"} and "alarms" not in entry:
@@ -94,6 +99,7 @@ MIGRATIONS = (
     Migration(1, "predict", {"input_column": "", "error_column": "", "probabilities": False}),
     Migration(1, "read api", {"allowPartial": False}),
     Migration(1, "read table", {"table": "", "range": ""}),
+    Migration(2, "read table", {"mergedOnce": []}, _failing_on_misfits),
     Migration(
         1,
         "report",

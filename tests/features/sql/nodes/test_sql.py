@@ -548,11 +548,11 @@ def test_sums_have_no_binary_noise_and_other_floats_keep_their_digits(desk, outp
 
 @pytest.mark.long
 @pytest.mark.exhaustive
-def test_a_word_among_numbers_is_null_only_where_numbers_are_needed(desk):
-    table = pd.DataFrame({"a": ["1.200,50", "open", "9,50"], "b": ["1", "2", "C3"]})
+def test_a_marker_among_numbers_is_null_and_a_word_fails_only_where_numbers_are_needed(desk):
+    table = pd.DataFrame({"a": ["1.200,50", "n/a", "9,50"], "b": ["1", "2", "C3"]})
     answer = desk.ask("SELECT avg(p.a) AS m, count(b) AS n FROM payload p", table)
     assert answer["payload"] == [{"m": 605, "n": 3}]
-    assert ['"open"' in each for each in answer["warnings"]] == [True]
+    assert '"C3" in row 3' in str(desk.ask("SELECT sum(b) FROM payload", table)["error"])
     assert desk.rows("SELECT b FROM payload WHERE a >= 10", table) == [{"b": "1"}]
     assert desk.rows("SELECT * FROM payload", table) == table.to_dict("records")
     desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table}x (b TEXT, a FLOAT8)"

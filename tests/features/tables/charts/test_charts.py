@@ -12,6 +12,7 @@ from plotly import graph_objects
 from vgd_kernel.features.tables.charts.figure import Chart, draw
 from vgd_kernel.features.tables.nodes.plot import Plot
 from vgd_kernel.features.tables.preview import Arrival, FieldError
+from vgd_kernel.features.tables.refusal import RefusalError
 from vgd_kernel.features.tables.steps.table import Table
 
 SALES = pd.DataFrame({
@@ -116,10 +117,11 @@ def test_what_does_not_suit_is_said_at_its_field(
     assert error.value.field == field
 
 
-@pytest.mark.parametrize("summary", ["", "sum"])
-def test_a_text_among_the_numbers_is_named_in_the_figure(summary: str) -> None:
+def test_a_text_among_the_numbers_is_named_in_a_line_and_fails_a_sum() -> None:
     table = pd.DataFrame({"day": ["Mon", "Tue", "Wed"], "sold": [1, "<b>", 3]})
-    drawn = figure(table, xColumn="day", yColumns="sold", summary=summary)
+    with pytest.raises(RefusalError, match='"<b>" in row 2'):
+        figure(table, xColumn="day", yColumns="sold", summary="sum")
+    drawn = figure(table, xColumn="day", yColumns="sold")
     assert drawn["data"][0]["y"][::2] == [1, 3]
     assert '"&lt;b>" in row 2' in drawn["layout"]["title"]["subtitle"]["text"]
 

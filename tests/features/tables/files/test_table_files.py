@@ -70,7 +70,7 @@ def reading(**fields: Any) -> dict[str, Any]:
 
 def test_a_flow_that_begins_with_read_table_runs_by_itself() -> None:
     writing = {"id": "write", "type": "write table", "path": "out/{date}.csv", "wires": [["end"]]}
-    [msg] = heard(reading(wires=[["write"]]), writing)
+    [msg] = heard(reading(wires=[["write"]], onMisfit="warn", vgdVersion=2), writing)
     assert Path(msg["filename"]).read_text() == "item,price\ntea,1.5\njam,\nfig,2.0\n"
     assert Path(msg["filename"]).stem.count("-") == 2
     assert msg["warnings"] == [
@@ -104,7 +104,7 @@ def test_a_write_table_without_a_name_leaves_the_file_alone_that_was_read() -> N
 
 def test_a_debug_node_shows_nothing_of_what_table_nodes_note_for_each_other() -> None:
     flow = Flow()
-    first = flow.add("read table", id="first", path="in.csv", atStart=False)
+    first = flow.add("read table", id="first", path="in.csv", atStart=False, onMisfit="warn")
     second = first >> flow.add("sort rows", by=[{"column": "item"}])
     join = flow.add("join tables", right=second, how="append")
     debug = flow.add("debug", complete="true", console=True)
@@ -135,7 +135,7 @@ def test_its_error_at_the_start_can_be_caught() -> None:
 def test_the_form_gets_the_guesses() -> None:
     preview = ReadTable(path='"in.csv"').preview([])
     assert preview.guesses.items() >= {"separator": ";", "decimal": ",", "headerRow": "2"}.items()
-    assert preview.notes[1] == 'Skipped above the table: "Prices".'
+    assert preview.notes[0] == 'Skipped above the table: "Prices".'
     assert ReadTable(path="in.csv", separator="bar").preview([]).table.shape == (4, 1)
     with pytest.raises(FlowError, match="Use a single character"):
         ReadTable(path="in.csv", separator=";;").preview([])

@@ -50,7 +50,7 @@ def test_a_date_order_from_another_notation_gets_a_warning(texts, warnings):
 )
 def test_a_column_that_is_set_to_integer_warns_of_floats(cells, kind, warns):
     Path("a.csv").write_text("k,v\n" + "".join(f"a,{cell}\n" for cell in cells.split()))
-    node = Flow().read_table("a.csv", types={"v": int})
+    node = Flow().read_table("a.csv", types={"v": int}, on_misfit="warn")
     with node.flow.run() as run:
         assert run.output(node.id)["v"].dtype == kind
     warnings = [line.text for line in run.logs() if line.level == "warn"]

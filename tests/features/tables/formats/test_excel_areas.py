@@ -69,10 +69,10 @@ def test_only_the_cells_of_the_area_are_read(options):
 
 
 def test_a_defined_name_is_a_range_and_a_table_may_hide_its_header():
-    table, (warning,), _ = run(save(), table="Rates")
+    table, (warning,), _ = run(save(), table="Rates", on_misfit="warn")
     assert table.to_dict("list") == RATES
     assert "column G is formatted with several currencies" in warning
-    assert run("book.xlsx", table="Bare")[0].to_dict("list") == {
+    assert run("book.xlsx", table="Bare", on_misfit="warn")[0].to_dict("list") == {
         "currency": RATES["code"],
         "factor": RATES["rate"],
     }
@@ -85,7 +85,8 @@ def test_a_table_keeps_a_last_row_that_looks_like_a_note():
 
 def test_warnings_and_traces_have_the_rows_of_the_sheet():
     save(sales=[*SALES, ["south", "many"]])
-    assert "row 7" in run("book.xlsx", table="Sales", types={"sold": int})[1][0].lower()
+    warnings = run("book.xlsx", table="Sales", types={"sold": int}, on_misfit="warn")[1]
+    assert "row 7" in warnings[0].lower()
     last = Flow("f").read_table("book.xlsx", table="Sales").sort_rows("shop")
     assert list(last.source_rows(0)["book.xlsx"].index) == [("book.xlsx", "Q1 'final", 4)]
 
@@ -129,8 +130,8 @@ def test_other_formats_refuse_an_area(options):
     ("options", "rows"),
     [
         ({"table": "Sales"}, 6),
-        ({"table": "Rates"}, 2),
-        ({"table": "Bare"}, 2),
+        ({"table": "Rates", "on_misfit": "warn"}, 2),
+        ({"table": "Bare", "on_misfit": "warn"}, 2),
         ({"range": "A2:C6", "sheet": 2}, 3),
     ],
 )

@@ -256,7 +256,7 @@ def test_the_cells_of_a_table_can_be_changed(cell: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("cells", "values", "warnings"),
+    ("cells", "values", "notes"),
     [
         (("9007199254740993", "1.5"), [9007199254740993, 1.5], 0),
         (("$5.00", "€5.00"), ["$5.00", "€5.00"], 1),
@@ -265,8 +265,9 @@ def test_the_cells_of_a_table_can_be_changed(cell: str) -> None:
         (("$5.00", "6.00"), [5, 6], 0),
     ],
 )
-def test_another_file_changes_neither_digits_nor_units(tmp_path, cells, values, warnings) -> None:
+def test_another_file_changes_neither_digits_nor_units(tmp_path, cells, values, notes) -> None:
     for number, cell in enumerate(cells):
         (tmp_path / f"{number}.csv").write_text(f"name,v\na,{cell}\n", "utf-8")
     reading = read_table(str(tmp_path / "*.csv"), Options())
-    assert (reading.frame["v"].tolist(), len(reading.warnings)) == (values, warnings)
+    assert (reading.frame["v"].tolist(), reading.warnings) == (values, [])
+    assert sum("was read as text" in text for text in reading.notes) == notes

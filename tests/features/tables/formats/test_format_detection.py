@@ -91,7 +91,7 @@ def test_the_place_of_an_odd_cell_changes_nothing(usual, odd):
     assert len(results) == 1
 
 
-def test_merged_numbers_and_negative_times_in_a_workbook_get_a_warning():
+def test_merged_numbers_and_negative_times_in_a_workbook_are_reported():
     book = openpyxl.Workbook()
     book.epoch, sheet = CALENDAR_MAC_1904, book.active
     for row in (["item", "shipping", "balance"], ["a", 100, -0.25], ["b", None, 0.75]):
@@ -99,7 +99,8 @@ def test_merged_numbers_and_negative_times_in_a_workbook_get_a_warning():
     sheet["C2"].number_format = sheet["C3"].number_format = "h:mm"
     sheet.merge_cells("B2:B3")
     book.save("a.xlsx")
-    negative, merged = read_table("a.xlsx", Options()).warnings
+    reading = read_table("a.xlsx", Options())
+    (negative,), merged = reading.warnings, "".join(reading.notes)
     assert "negative time" in negative
     assert 'Merged numbers in "shipping"' in merged
 
@@ -142,7 +143,7 @@ def test_a_date_order_is_asked_for_only_if_one_gives_dates(cells, warns):
     text = "name,branch\n" + "".join(f"a,{cell}\n" for cell in cells.split())
     reading = read_table(text.encode(), Options(header_row=1))
     assert reading.frame["branch"].iloc[-1] == cells.split()[-1]
-    assert ["Choose the date order" in each for each in reading.warnings] == [True] * warns
+    assert ["Choose the date order" in each for each in reading.notes].count(True) == warns
 
 
 def test_a_column_that_is_missing_from_a_table_without_a_header_names_the_option():
@@ -211,15 +212,19 @@ def test_the_units_and_codes_in_number_formats_are_not_lost_silently():
     reading = read_table("a.xlsx", Options())
     assert reading.frame["code"].tolist() == ["0901.10", "8471.30"]
     assert '"kg", "t"' in reading.warnings[0]
-    assert 'Merged numbers in "net"' in reading.warnings[1]
+    assert 'Merged numbers in "net"' in "".join(reading.notes)
     assert "C was read without its unit, €" in "".join(reading.notes)
 
 
-@pytest.mark.parametrize(("other", "warns"), [("€10", True), ("$7", False), ("7", False)])
-def test_converting_several_currencies_to_numbers_warns(is_streamed, other, warns):
+@pytest.mark.parametrize(("other", "is_mixed"), [("€10", True), ("$7", False), ("7", False)])
+def test_converting_several_currencies_to_numbers_needs_consent(is_streamed, other, is_mixed):
     rules = [{"action": "number", "columns": [name]} for name in "ab"]
-    _, log = outcome(source(a=["$10.50", other, None], b=["1.5"] * 3).clean_table(rules))
-    assert ("several currencies" in log) == warns
+    columns = {"a": ["$10.50", other, None], "b": ["1.5"] * 3}
+    if is_mixed:
+        with pytest.raises(FlowError, match="mixed_units=True"):
+            source(**columns).clean_table(rules).output()
+        rules[0]["mixedUnits"] = True
+    _, log = outcome(source(**columns).clean_table(rules))
     assert "memory" not in log
 
 

@@ -38,11 +38,10 @@ def read(tmp_path):
 
 @pytest.mark.integration
 @pytest.mark.parametrize("rows", [1, 30_000])
-def test_numbers_that_merge_across_csv_files_get_a_warning(rows):
+def test_numbers_that_merge_across_csv_files_stay_text(rows):
     files = ("c,v\n" + f"{cell},1\n" * rows for cell in ("3.10", "3.1"))
-    (warning,) = read_files(*files).warnings
-    assert 'Column "c" has "3.1" and "3.10"' in warning
-    assert not read_files("c,v\n3.10,1\n", "c,v\n3.2,1\n").warnings
+    assert set(read_files(*files).frame["c"]) == {"3.1", "3.10"}
+    assert set(read_files("c,v\n3.10,1\n", "c,v\n3.2,1\n").frame["c"]) == {3.1, 3.2}
 
 
 @pytest.mark.integration
@@ -137,8 +136,8 @@ def test_wildcards_skip_the_unfinished_files_of_spark(tmp_path, protocol):
 
 
 @pytest.mark.exhaustive
-def test_warnings_about_several_files_spell_the_column_as_they_do(read):
-    assert 'Column "Tariff"' in read("id,Tariff\n1,2\n", "id,Tariff\n1,day\n").warnings[0]
+def test_notes_about_several_files_spell_the_column_as_they_do(read):
+    assert 'Column "Tariff"' in read("id,Tariff\n1,2\n", "id,Tariff\n1,day\n").notes[0]
 
 
 @pytest.mark.exhaustive

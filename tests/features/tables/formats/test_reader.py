@@ -82,9 +82,10 @@ def test_a_text_among_numbers_is_named_and_kept() -> None:
     data = "Prices\n\nitem;price\na;1,5\nb;ask\nc;2\n"
     reading = read(data)
     assert cells(reading, "price") == ["1,5", "ask", "2"]
-    assert 'Row 5, column "price": "ask" is not a number' in reading.warnings[0]
+    assert '"price" was read as text: "ask" in row 5 is not a number' in reading.notes[-1]
+    assert not read(data, is_strict=True).warnings
     with pytest.raises(FlowError, match='Row 5, column "price"'):
-        read(data, is_strict=True)
+        read(data, is_strict=True, types={"price": "number"})
     assert cells(read(data, types={"price": "number"}), "price") == [1.5, None, 2]
 
 
@@ -105,7 +106,7 @@ def test_what_is_in_doubt_stays_text_until_it_is_chosen(
 ) -> None:
     reading = read(data)
     assert all(isinstance(cell, str) for cell in cells(reading, "x"))
-    assert advice in reading.warnings[0]
+    assert advice in reading.notes[-1]
     assert cells(read(data, **choice), "x")[0] == value
 
 
@@ -126,7 +127,7 @@ def test_what_is_in_doubt_stays_text_until_it_is_chosen(
         ("x,y\n１２,1\n3,2", [12, 3], ""),
         ("y,x\n,kg\na,1\nb,2", [1, 2], ""),
         ("x,y\n2024-01-01T12:00+02:00,1", [pd.Timestamp("2024-01-01 10:00Z")], ""),
-        ("x,y\n5 €,1\n$6,1", ["5 €", "$6"], "mixes units"),
+        ("x,y\n5 €,1\n$6,1", ["5 €", "$6"], ""),
         ("x,y\nGood,5\nBad,3\nAverage,9", ["Good", "Bad", "Average"], "may be a total"),
         ("x,y\na,5\nSubtotal,5\nb,4", ["a", "Subtotal", "b"], "may be a total"),
         ("x,y\na,1\n,2", ["a", None], ""),
@@ -172,8 +173,8 @@ def test_a_workbook_shows_its_errors_and_zeros() -> None:
     ("line", "column", "value", "warning"),
     [
         (b"007,1.5,2024-01-01,a", "id", "007", ""),
-        (b"1,ask,2024-01-01,a", "price", "ask", 'Row 5002, column "price": "ask"'),
-        (b"1,1.5,2024-02-30,a", "day", "2024-02-30", 'Row 5002, column "day"'),
+        (b"1,ask,2024-01-01,a", "price", "ask", ""),
+        (b"1,1.5,2024-02-30,a", "day", "2024-02-30", ""),
         (b"1,038.10,2024-01-01,a", "price", "038.10", ""),
         (b"1.5,1.5,2024-01-01,a", "id", 1.5, ""),
         (b"1,1.5,2024-01-01,K\xf6ln", "city", "Köln", ""),

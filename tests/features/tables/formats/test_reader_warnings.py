@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.features.tables.formats.options import Options, TableError
+from vgd_kernel.features.tables.formats.options import Options
 from vgd_kernel.features.tables.formats.reader import read_table
 
 
@@ -47,26 +47,22 @@ def test_a_decision_is_a_note(cells, values, note):
 
 
 @pytest.mark.parametrize(
-    ("cells", "warning"),
+    ("cells", "note"),
     [
-        (["7.10", "7.1"], '"7.1" and "7.10", which became the same number'),
-        (["1", "#DIV/0!", "2"], "the cell was left empty"),
+        (["7.10", "7.1"], '"7.1" and "7.10" would be the same number'),
+        (["1", "#DIV/0!", "2"], '"#DIV/0!" in row 3 is not a number'),
         (["1.5", "2.5", "3.5", '"4,5"', '"5,5"'], "was read as text"),
+        (["1", "n/a"], "were read as empty"),
     ],
 )
-def test_a_loss_or_an_ambiguity_is_one_warning(cells, warning):
+def test_a_column_that_loses_nothing_gets_one_note(cells, note):
+    reading = read("x", cells, is_strict=True)
+    assert ([note in text for text in reading.notes], reading.warnings) == ([True], [])
+
+
+def test_an_emptied_formula_error_is_one_warning():
+    cells, warning = ["1", "#DIV/0!", "2"], "the cell was left empty"
     assert [warning in text for text in read("x", cells).warnings] == [True]
-
-
-def test_columns_with_stray_cells_share_a_warning():
-    (warning,) = read_table(b"a,b\n1,2\n**,**\n3,4\n", Options()).warnings
-    assert 'column "a": "**" is not a number' in warning
-    assert 'Likewise for "b" ("**" in row 3)' in warning
-
-
-def test_a_strict_reading_refuses_a_marker_that_is_otherwise_a_note():
-    with pytest.raises(TableError, match='"n/a" is not a number'):
-        read("x", ["1", "n/a"], is_strict=True)
 
 
 def test_the_new_name_of_a_duplicate_column_is_shown_in_full():

@@ -125,8 +125,8 @@ def test_files_of_a_run_are_read_again_if_another_has_text_for_their_numbers(tmp
 
 
 def test_versions_in_different_files_of_a_run_are_compared(tmp_path):
-    assert run_lengths(write(tmp_path, *(f"n,v\n1,3.{x}\n" for x in (2, 3, 1, 10)))) == [1, 3]
-    assert '"3.1" and "3.10"' in read_table(str(tmp_path), Options()).warnings[0]
+    write(tmp_path, *(f"n,v\n1,3.{x}\n" for x in (2, 3, 1, 10)))
+    assert list(read_table(str(tmp_path), Options()).frame["v"]) == ["3.2", "3.3", "3.1", "3.10"]
 
 
 def test_serial_dates_of_a_spreadsheet_are_read_together(tmp_path):

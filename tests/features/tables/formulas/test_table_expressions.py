@@ -15,6 +15,7 @@ from vgd_kernel.features.tables.nodes.add_column import AddColumn
 from vgd_kernel.features.tables.nodes.filter_rows import FilterRows
 from vgd_kernel.features.tables.pandas_helpers.arrow_columns import from_arrow
 from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.features.tables.refusal import RefusalError
 from vgd_kernel.features.tables.steps.interpreter import evaluate
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import ExpressionError, NodeConfigError, PlatformError
@@ -78,7 +79,8 @@ def test_a_wrong_expression_is_marked_at_its_place(expression, marked, told):
     start, end = raised.value.span
     assert (raised.value.field, expression[start:end]) == ("expression", marked)
     assert told in str(raised.value)
-    assert f"at character {start + 1}." in str(raised.value)
+    if not isinstance(raised.value, RefusalError):  # which names the rows instead
+        assert f"at character {start + 1}." in str(raised.value)
 
 
 @pytest.mark.parametrize("pattern", [r"^\w+$", r"^(K|L)\w+$", "(öl)+"])

@@ -458,17 +458,17 @@ def summary(function, values):
         (["12.3%", "5%", "-1%"], [0.123, 0.05, -0.01]),
     ],
 )
-def test_formatted_numbers_beside_a_stray_word_keep_their_values(texts, numbers):
-    table = pd.DataFrame({"x": [*texts, "open"]})
+def test_formatted_numbers_beside_a_marker_keep_their_values(texts, numbers):
+    table = pd.DataFrame({"x": [*texts, "n/a"]})
     assert formula("x * 1", table) == [*numbers, None]
     assert formula("x > 0", table) == [True, True, False, False]
     assert summary("sum", table["x"]) == round(sum(numbers), 3)
-    assert result("sort rows", table, by=[{"column": "x"}])["x"] == [*texts[::-1], "open"]
+    assert result("sort rows", table, by=[{"column": "x"}])["x"] == [*texts[::-1], "n/a"]
 
 
 @pytest.mark.parametrize("texts", [["$5.00", "€6.00"], ["1,200", "3,400"], ["1.200 €", "3.400 €"]])
 def test_mixed_units_and_ambiguous_separators_are_not_summed(texts):
-    with pytest.raises(ExpressionError, match="instead of numbers"):
+    with pytest.raises(ExpressionError, match=r"mixes currencies|decimals or thousands"):
         summary("sum", texts)
 
 
@@ -482,15 +482,15 @@ def test_mixed_units_and_ambiguous_separators_are_not_summed(texts):
     ],
 )
 def test_times_in_text_are_ordered_by_value(early, late, limit):
-    table = pd.DataFrame({"x": [late, "open", early]})
+    table = pd.DataFrame({"x": [late, "n/a", early]})
     assert formula(f'x > "{limit}"', table) == [True, False, False]
     assert summary("max", table["x"]) == late
-    assert result("sort rows", table, by=[{"column": "x"}])["x"] == [early, late, "open"]
+    assert result("sort rows", table, by=[{"column": "x"}])["x"] == [early, late, "n/a"]
 
 
 def test_text_is_converted_where_a_step_needs_its_value():
     assert summary("sum", ["8:30", "10:15"]) == pd.Timedelta("18:45:00")
-    table = pd.DataFrame({"d": ["31.01.2024", "open"], "a": ["10", "x"], "b": ["9", "1"]})
+    table = pd.DataFrame({"d": ["31.01.2024", "n/a"], "a": ["10", "-"], "b": ["9", "1"]})
     assert formula("month(d)", table) == [1, None]
     assert formula("d + 30", table) == [pd.Timestamp("2024-03-01"), None]
     assert formula("max(d)", table)[0] == pd.Timestamp("2024-01-31")
@@ -523,11 +523,10 @@ def test_appending_warns_when_local_times_change():
     assert "from UTC+01:00 to UTC+02:00" in warning
 
 
-@pytest.mark.parametrize(("other", "total", "warnings"), [("3", 4.2, 1), ("3,5", 1203.5, 1)])
-def test_a_point_that_may_separate_thousands_is_reported(other, total, warnings):
+def test_a_decimal_comma_shows_that_a_point_separates_thousands():
     group = step("group rows", summaries=[{"column": "n"}])
-    result, texts = group.apply(pd.DataFrame({"n": ["1.200", other]}))
-    assert (result["n_sum"].item(), len(texts)) == (total, warnings)
+    result, texts = group.apply(pd.DataFrame({"n": ["1.200", "3,5"]}))
+    assert (result["n_sum"].item(), texts) == (1203.5, [])
 
 
 def test_steps_and_remainders_of_money_are_decimal():

@@ -8,6 +8,7 @@ from table_chains import assert_as_reference, query_of, run
 from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
 from vgd_kernel.features.tables.plan import lowering
 from vgd_kernel.features.tables.preview import Arrival, FieldError
+from vgd_kernel.features.tables.refusal import RefusalError
 from vgd_kernel.features.tables.steps.table import no_column
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import ExpressionError
@@ -337,10 +338,14 @@ def test_a_column_that_is_gone_is_named_with_the_nearest(type, fields, field):
 
 @pytest.mark.parametrize(("type", "fields", "field"), USES_QTY)
 def test_a_text_among_numbers_is_named_by_the_row_that_it_was_read_in(type, fields, field):
-    table = SALES.assign(qty=["4", "1", "n/a", " ", "10"]).iloc[1:]
-    frame, warnings = step(type, **fields).apply(table)
-    assert warnings == [('Column "qty": "n/a" in row 3 is not a number; it counts as empty.')]
-    assert len(frame)
+    table = SALES.assign(qty=["4", "1", "1O", "n/a", "10"]).iloc[1:]
+    if type == "sort rows":
+        assert not step(type, **fields).apply(table)[1]
+        return
+    with pytest.raises(RefusalError, match='"qty" contains "1O" in row 3 instead of a n') as raised:
+        step(type, **fields).apply(table)
+    assert raised.value.field in (field, "operator")
+    assert raised.value.rows.table.index.tolist() == [2]
 
 
 def test_a_missing_column_that_is_a_python_variable_is_named_as_one(monkeypatch):
@@ -378,19 +383,21 @@ def test_columns_that_a_step_leaves_alone_are_not_copied():
 
 def test_a_preview_is_the_result_with_its_warnings():
     arrival = Arrival("a", "a", {"payload": {"n": ["1", "2", "x"]}})
-    preview = step("filter rows", rules=[rule("n", ">", 1)]).preview([arrival])
-    assert (columns(preview.table), len(preview.notes)) == ({"n": ["2"]}, 1)
+    preview = step("clean table", rules=[{"action": "number"}]).preview([arrival])
+    assert (columns(preview.table), len(preview.notes)) == ({"n": [1, 2, None]}, 1)
 
 
 @pytest.mark.asyncio
 async def test_in_a_flow_warnings_are_told_and_a_bad_message_does_not_stop_the_next():
     msgs = [{"payload": 7}, {"payload": [{"n": 1}, {"n": 3}, {"n": "x"}], "topic": "t"}]
-    outcome = await run_node(step("filter rows", rules=[rule("n", ">", 2)]), msgs)
+    outcome = await run_node(
+        step("clean table", rules=[{"action": "number"}, {"action": "incomplete"}]), msgs
+    )
     ((msg,),) = outcome.outputs
-    assert (columns(msg["payload"]), msg["topic"]) == ({"n": [3]}, "t")
+    assert (columns(msg["payload"]), msg["topic"]) == ({"n": [1, 3]}, "t")
     assert "expected a list of rows" in outcome.errors[0]
     assert '"x" in row 3' in msg["warnings"][0]
-    assert outcome.statuses[-1].text == "1 of 3 rows, 1 warning"
+    assert outcome.statuses[-1].text == "2 of 3 rows, 1 warning"
     assert any('"x" in row 3' in getattr(event, "text", "") for event in outcome.events)
 
 
@@ -442,7 +449,9 @@ def test_group_rows_warns_if_it_does_nothing():
 @pytest.mark.parametrize("rule", [{"action": "fill", "value": "0"}, {"action": "down"}])
 def test_filling_can_keep_words(rule):
     table = pd.DataFrame({"stop": ["10", "20", "HUB"]})
-    assert "overwrites the words" in step("clean table", rules=[rule]).apply(table)[1][-1]
+    (warning,) = step("clean table", rules=[rule]).apply(table)[1]
+    assert '"HUB" in row 3' in warning
+    assert "Keep words" in warning
     result, warnings = step("clean table", rules=[{**rule, "keepWords": True}]).apply(table)
     assert (result["stop"].tolist(), warnings) == (["10", "20", "HUB"], [])
 

@@ -205,12 +205,15 @@ def messy(tmp_path, monkeypatch):
     rows = [f"{n},{'abc' if n % 10 == 0 else n},{'?!' if n == 3 else n}" for n in range(1, 101)]
     Path("messy.csv").write_text("\n".join(["id,price,weight", *rows]))
     flow = Flow("messy")
-    read = flow.read_table("messy.csv", id="read")
+    numbers = {"price": "number", "weight": "number"}
+    flow.read_table("messy.csv", types=numbers, on_misfit="warn", id="read")
+    read = flow.read_table("messy.csv")
     late = read.filter_rows(col("id") > 50, id="late")
-    late.add_column(double=col("price") * 2, id="add")
-    late.group_rows(total=col("price").sum(), id="sum")
+    late.clean_table({"action": "number", "columns": ["price"]}, id="add")
     flow.gather(late, late.select_columns("id")).append_tables(id="append")
-    flow.read_table("messy.csv", types={"price": "number", "weight": "text"}, id="typed")
+    flow.read_table(
+        "messy.csv", types={"price": "number", "weight": "text"}, on_misfit="warn", id="typed"
+    )
     panel = Panel(flow)
     panel.run()
     yield panel
@@ -227,7 +230,6 @@ def last_warning(panel, node):
         ("read", [4, *range(11, 102, 10)]),
         ("typed", list(range(11, 102, 10))),
         ("add", list(range(61, 102, 10))),
-        ("sum", list(range(61, 102, 10))),
     ],
 )
 def test_a_warning_about_cells_leads_to_all_their_rows(messy, node, lines):

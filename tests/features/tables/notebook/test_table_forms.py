@@ -177,7 +177,10 @@ def test_a_form_names_a_row_by_its_line_in_the_file(flow, tmp_path):
     flow["sales"].set(types=[{"column": "price", "type": "text"}])
     flow["node"] >> flow.add("group rows", id="sum", summaries=[{"column": "price"}])
     for _ in range(2):  # the second time, the file is not read again
-        assert '"4O" in row 5 is not a number' in flow.form("sum", visit="first")["notes"][0]
+        assert (
+            '"4O" in row 5 instead of a number'
+            in flow.form("sum", visit="first")["problem"]["text"]
+        )
 
 
 TWICE = "def handle(df, factor):\n    return df.assign(more=df['price'] * factor * env('n', 1))"

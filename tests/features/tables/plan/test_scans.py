@@ -285,9 +285,9 @@ def test_a_filter_skips_partitions(tmp_path, condition):
 
 
 @pytest.mark.parametrize("at", [3, HIDDEN_ROW])
-def test_a_scan_warns_of_merged_numbers_as_the_reader_does(tmp_path, at):
-    assert is_scanned(with_row(tmp_path, "1,7.250,Bonn,2024-01-01,true,00001", at))
-    assert "same number" in read_table(str(tmp_path), Options()).warnings[0]
+def test_two_spellings_of_a_number_are_left_to_the_reader(tmp_path, at):
+    assert not is_scanned(with_row(tmp_path, "1,7.250,Bonn,2024-01-01,true,00001", at))
+    assert "same number" in " ".join(read_table(str(tmp_path), Options()).notes)
 
 
 @pytest.mark.parametrize(
@@ -303,8 +303,8 @@ def test_an_unusual_cell_is_checked_after_many_usual_ones(tmp_path, usual, odd, 
     rows = [f"{n},{usual[n % 2]},Department store {n % 9},{day}" for n in range(7000)]
     rows[HIDDEN_ROW] = f"1,{odd},Department store 1,{day}"
     (tmp_path / "t.csv").write_text("\n".join(["n,price,store,day", *rows, ""]))
-    assert is_scanned(tmp_path)
-    assert len(read_table(str(tmp_path), Options()).warnings) == 1
+    assert not is_scanned(tmp_path)
+    assert read_table(str(tmp_path), Options()).frame["price"][HIDDEN_ROW] == odd
 
 
 def test_a_wide_file_of_floats_is_scanned(tmp_path):

@@ -121,10 +121,10 @@ def test_declared_text_is_not_merged_and_other_conversions_are_logged(path):
 
 
 @pytest.mark.parametrize("rows", [0, 30_000])
-def test_a_csv_file_warns_of_merged_numbers_but_not_of_prices(rows):
+def test_a_csv_file_keeps_equal_numbers_apart_but_not_prices(rows):
     Path("t.csv").write_text("Item,price\n1.1,4.20\n" + "1.9,4.35\n" * rows + "1.10,4.35\n")
-    (warning,) = read("t.csv").warnings
-    assert 'Column "Item" has "1.1" and "1.10", which became the same number' in warning
+    frame = read("t.csv").frame
+    assert (list(frame["Item"].iloc[[0, -1]]), frame["price"].dtype) == (["1.1", "1.10"], float)
 
 
 def test_float_gives_floats_and_number_integers_on_a_day_with_whole_values():
@@ -310,7 +310,7 @@ def test_excel_keeps_the_day_of_its_last_microsecond_and_warns():
     [
         ("jsonl", ['{"v": "3.1"}', '{"v": "3.10"}'], ["3.1", "3.10"], None),
         ("jsonl", ['{"v": "A1"}', '{"v": "7"}'], ["A1", "7"], None),
-        ("jsonl", ['{"v": "A1"}', '{"v": 7}'], ["A1", "7"], "number in 1.jsonl"),
+        ("jsonl", ['{"v": "A1"}', '{"v": 7}'], ["A1", "7"], None),
         ("jsonl", ['{"v": "3.1"}', '{"v": "3.20"}'], [3.1, 3.2], None),
         ("csv", ["n,v\n1,1.200", "n;v\n1;2,5"], [1.2, 2.5], "a decimal comma in 1.csv"),
     ],

@@ -18,6 +18,7 @@ from vgd_kernel.features.tables.nodes.sort_rows import SortRows
 from vgd_kernel.features.tables.nodes.unique_rows import UniqueRows
 from vgd_kernel.features.tables.pandas_helpers.arrow_columns import from_arrow, to_arrow
 from vgd_kernel.features.tables.plan import lowering
+from vgd_kernel.features.tables.refusal import RefusalError
 
 pytestmark = pytest.mark.exhaustive
 
@@ -111,17 +112,22 @@ def test_a_quotient_times_a_decimal_is_rounded_like_the_exact_product():
     ],
 )
 @pytest.mark.parametrize(
-    ("cells", "reading"),
+    ("cells", "is_unclear"),
     [
-        (["1.200", "1.300"], '"1.200" was read as 1.2,'),
-        (["1.200", "1.234,50"], '"1.200" was read as 1200,'),
-        (["1.200 €", "3.75 €"], '"1.200 €" was read as 1.2,'),
-        (["1,200", "3,75"], '"1,200" was read as 1.2,'),
-        (["1,200", "3.75"], '"1,200" was read as 1200,'),
-        (["0.205", "1234.567"], ""),
+        (["1.200", "1.300"], True),
+        (["1,200", "1,300"], True),
+        (["1.200", "1.234,50"], False),
+        (["1.200 €", "3.75 €"], False),
+        (["1,200", "3,75"], False),
+        (["1,200", "3.75"], False),
+        (["0.205", "1234.567"], False),
     ],
 )
-def test_every_reading_of_an_ambiguous_separator_warns(step, cells, reading):
+def test_a_separator_is_unclear_unless_another_cell_shows_it(step, cells, is_unclear):
     table = pd.DataFrame({"fw": cells, "other": "7"})
-    _, warnings = step.apply(*[table] * (1 + isinstance(step, JoinTables)))
-    assert [reading in text for text in warnings if "separator" in text] == [True] * bool(reading)
+    tables = [table] * (1 + isinstance(step, JoinTables))
+    if is_unclear and not isinstance(step, SortRows):
+        with pytest.raises(RefusalError, match="decimals or thousands"):
+            step.apply(*tables)
+    else:
+        assert sum("separator" in text for text in step.apply(*tables)[1]) == is_unclear

@@ -9,6 +9,7 @@ from vgd_kernel.features.tables.nodes.group_rows import GroupRows
 from vgd_kernel.features.tables.nodes.pivot_table import PivotTable
 from vgd_kernel.features.tables.nodes.sort_rows import SortRows
 from vgd_kernel.features.tables.plan import lowering
+from vgd_kernel.features.tables.refusal import RefusalError
 from vgd_kernel.model import installed
 
 WORDS = ["Apfel", "Äpfel", "apple", "Éclair", "Łódź", "Lyon", "Maße", "Mast", "Øre", "Zebra"]
@@ -47,8 +48,9 @@ def test_codes_are_sorted_whatever_rows_come_first(numbers):
     for rows in (codes, codes[::-1]):
         frame, warnings = SortRows(by=[{"column": "sku"}]).apply({"sku": rows})
         assert (frame["sku"].tolist(), warnings) == (codes, [])
-        largest = GroupRows(summaries=[{"function": "max", "column": "sku"}]).apply({"sku": rows})
-        assert (largest[0].iloc[0, 0], largest[1]) == (codes[-1], [])
+    codes = [f"B{n:04}" for n in range(numbers)] + ["7"]
+    largest = GroupRows(summaries=[{"function": "max", "column": "sku"}]).apply({"sku": codes})
+    assert (largest[0].iloc[0, 0], largest[1]) == (codes[-2], [])
 
 
 def test_a_text_column_that_begins_with_numbers_can_be_sorted():
@@ -84,16 +86,17 @@ def warnings_of_both(node, table):
 
 
 @pytest.mark.integration
-def test_a_code_is_larger_than_any_number():
-    result, warnings = calculated("max(x)", x=["9", "100", "14a"])
-    assert (result.to_pylist(), warnings) == (["14a"] * 3, [])
+def test_numbers_with_a_code_have_no_maximum():
+    with pytest.raises(RefusalError, match='"14a" in row 3'):
+        calculated("max(x)", x=["9", "100", "14a"])
 
 
 @pytest.mark.integration
 def test_text_dates_without_a_clear_day_get_a_warning_when_ordered():
     _, [warning] = applied("sort rows", {"d": ["01/02/2024", "03/01/2023"]}, by=[{"column": "d"}])
     assert "which part is the day" in warning
-    assert calculated("d > '2023-06-01'", d=["01/02/2024", "03/01/2023"])[1] == [warning]
+    with pytest.raises(RefusalError, match="order of day, month and year"):
+        calculated("d > '2023-06-01'", d=["01/02/2024", "03/01/2023"])
 
 
 @pytest.mark.integration

@@ -281,7 +281,7 @@ async def test_an_ambiguous_column_is_not_guessed(kind):
 
 async def test_a_forecast_reads_months_and_amounts_from_text():
     months = pd.date_range("2020-01-01", periods=24, freq="MS").strftime("%Y-%m")
-    table = pd.DataFrame({"month": months, "amount": ["open", *["1.200,50"] * 23]})
+    table = pd.DataFrame({"month": months, "amount": ["n/a", *["1.200,50"] * 23]})
     [future], _ = (await run_node(Forecast(column="amount"), [{"payload": table}])).outputs
     assert future["payload"]["month"].tolist() == [pd.Timestamp("2022-01-01")]
     assert future["payload"]["forecast"].tolist() == [1200.5]

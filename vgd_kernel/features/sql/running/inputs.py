@@ -7,17 +7,19 @@ import asyncio
 import re
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
-from functools import cache
+from functools import cache, partial
 from typing import Any
 
 from vgd_kernel.features.sql.model import Arguments, Connection, Database, Result, SqlError
 from vgd_kernel.features.sql.running.empty_tables import incomplete_tables, with_columns
 from vgd_kernel.features.sql.statements.column_use import (
     StoredTypes,
+    bounded_names,
     calculated_names,
     duckdb_arguments,
     inserted_types,
     ranked_names,
+    summed_names,
     text_names,
 )
 from vgd_kernel.features.sql.statements.splitting import parse_script, words_of
@@ -31,8 +33,15 @@ from vgd_kernel.features.tables.empty_lists import (
 )
 from vgd_kernel.features.tables.http_errors import http_error_warnings
 from vgd_kernel.features.tables.json_columns import notes_in
+from vgd_kernel.features.tables.steps.file_rows import input_jumps, numbered_by
 from vgd_kernel.features.tables.steps.frames import table_payload
-from vgd_kernel.features.tables.stray_text import numeric_text_columns, with_numbers
+from vgd_kernel.features.tables.steps.table import quoted
+from vgd_kernel.features.tables.stray_text import (
+    numeric_text_columns,
+    require_readable,
+    require_unmerged,
+    with_numbers,
+)
 from vgd_kernel.model import Context, Message
 
 _NO_RESULT = (
@@ -58,9 +67,16 @@ async def typed_payload(
     """Return the payload, converting only the text columns that the SQL uses as numbers."""
     words = words_of(sql, database.dialect)
 
-    async def typed(frame: Any) -> Any:
+    async def typed(frame: Any, table: str = "payload") -> Any:
         if not _is_frame(frame):
             return frame
+        if not database.table:
+            if not await asyncio.to_thread(_uses_rows, sql, database.dialect, table):
+                return frame
+            with numbered_by(input_jumps(ctx, msg)):
+                await asyncio.to_thread(_require_readable, frame, sql, database.dialect)
+                if frame is msg.get("payload"):
+                    await require_unmerged(ctx, msg, partial(summed_names, sql, database.dialect))
         empty = [] if database.table else _empty_columns(frame, "f")  # pandas' default type
         if any(str(name).lower() in words for name in empty):
             texts = await asyncio.to_thread(text_names, sql, database.dialect)
@@ -97,8 +113,20 @@ async def typed_payload(
     if _is_frame(payload) and database.dialect == "postgresql" and "insert" in words:
         payload = await _as_inserted(payload, sql, database.dialect, connection)
     if isinstance(payload, dict) and any(map(_is_frame, payload.values())):
-        return {name: await typed(value) for name, value in payload.items()}
+        return {name: await typed(value, name) for name, value in payload.items()}
     return await typed(payload) if _is_frame(payload) else payload
+
+
+def _uses_rows(sql: str, dialect: str, table: str) -> bool:
+    """Return whether SQL names an incoming table, or has placeholders for its rows."""
+    has_keys = any(statement.keys for statement in parse_script(sql, dialect).statements)
+    return has_keys or str(table).lower() in sql.lower()
+
+
+def _require_readable(frame: Any, sql: str, dialect: str) -> None:
+    if any(dtype.kind in "OU" for dtype in frame.dtypes):
+        calculated = calculated_names(sql, dialect, with_extremes=False)
+        require_readable(frame, calculated=calculated, compared=bounded_names(sql, dialect))
 
 
 async def _should_store(
@@ -251,14 +279,19 @@ async def _warn_of_untyped(
     stored = {each["name"].lower() for each in await connection.tables()}
     if not stored.isdisjoint((table.lower(), table.lower().split(".")[-1])):
         return  # the table exists, so its columns have types
-    for name in empty:
-        is_text = isinstance(rows, list) or rows[name].dtype.kind == "O"
-        effect = "TEXT, and later numbers in it sort as text" if is_text else "numbers, not text"
-        ctx.log(
-            f'Column "{name}" is empty, so a new table stores it as {effect}. Set its type in '
-            '"read table", or create the table in the setup SQL.',
-            level="warn",
-        )
+    texts = [name for name in empty if isinstance(rows, list) or rows[name].dtype.kind == "O"]
+    for names, effect in (
+        (texts, "TEXT, and later numbers there sort as text"),
+        ([name for name in empty if name not in texts], "numbers, not text"),
+    ):
+        if names:
+            subject = "Columns {} are" if names[1:] else "Column {} is"
+            ctx.log(
+                f"{subject.format(quoted(names))} empty, so a new table stores "
+                f'{"them" if names[1:] else "it"} as {effect}. Set the type in "read table", or '
+                "create the table in the setup SQL.",
+                level="warn",
+            )
 
 
 def _is_frame(value: Any) -> bool:

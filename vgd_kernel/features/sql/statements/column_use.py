@@ -19,6 +19,7 @@ StoredTypes = Mapping[str, Mapping[str, str]]
 
 _ARITHMETIC = frozenset({"add", "sub", "mul", "div", "intdiv", "mod", "pow", "neg"})
 _INEQUALITIES = frozenset({"lt", "lte", "gt", "gte", "between"})
+_EXTREMES = frozenset({"min", "max", "least", "greatest"})
 _NUMERIC_FUNCTIONS = frozenset({
     "abs", "avg", "ceil", "floor", "max", "mean", "median", "min", "round", "sqrt", "stddev",
     "sum", "total", "variance",
@@ -30,11 +31,13 @@ _PASSED_ON = frozenset(
 
 
 @lru_cache(maxsize=256)
-def calculated_names(sql: str, dialect: str) -> frozenset[str]:
+def calculated_names(sql: str, dialect: str, *, with_extremes: bool = True) -> frozenset[str]:
     """Return the columns and placeholders in arithmetic, or compared by size with a number."""
     functions = _NUMERIC_FUNCTIONS
     if dialect == "sqlite":  # sqlglot's names for min(a, b) and max(a, b)
         functions |= {"least", "greatest"}
+    if not with_extremes:  # which also take text
+        functions -= _EXTREMES
 
     def is_calculated(node: exp.Expr) -> bool:
         if _operation_on(node) in _ARITHMETIC:
@@ -65,6 +68,23 @@ def ranked_names(sql: str, dialect: str) -> frozenset[str]:
     """Return the columns in ORDER BY, ``<``, ``<>``, BETWEEN, min and max."""
     operations = _INEQUALITIES | {"neq", "ordered", "min", "max"}
     return _names_where(lambda node: _operation_on(node) in operations, sql, dialect)
+
+
+@lru_cache(maxsize=256)
+def bounded_names(sql: str, dialect: str) -> frozenset[str]:
+    """Return the columns in ``<``, BETWEEN, min and max."""
+    operations = _INEQUALITIES | _EXTREMES
+    return _names_where(lambda node: _operation_on(node) in operations, sql, dialect)
+
+
+def summed_names(sql: str, dialect: str) -> frozenset[str]:
+    """Return the columns in a sum over all rows, which no subquery can have made distinct."""
+
+    def is_summed(node: exp.Expr) -> bool:
+        is_simple = len(list(node.root().find_all(exp.Select))) == 1
+        return is_simple and _operation_on(node) in ("sum", "total")
+
+    return _names_where(is_summed, sql, dialect)
 
 
 def duckdb_arguments(sql: str, functions: Collection[str]) -> frozenset[str]:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.tables import pandas_helpers
 from vgd_kernel.features.tables.charts.figure import (
     WEIGHT,
     Chart,
@@ -166,15 +165,27 @@ def _axis_column(chart: Chart, setting: str) -> str:
     return chart.x if setting.startswith("xaxis") else ""
 
 
+def _conversions(table: Table, chart: Chart) -> dict[str, str]:
+    """Return the code of the measures that are text, as numbers.
+
+    Raises:
+        RefusalError: The chart combines rows, and a cell cannot be read.
+    """
+    frame = table.frame
+    if frame is None or chart.summary == "count" or not frame.columns.is_unique:
+        return {}
+    if chart.kind in ("line", "scatter") and not chart.summary:  # only that point is missing
+        table = replace(table, strays="warn")
+    names = [name for name in _measures(chart) if name in frame and table.kind(name) == "text"]
+    names = [name for name in names if looks_like_numbers(table, name)]
+    return {name: numbers(table, name, "yColumns") for name in names}
+
+
 def _with_numbers(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, list[str]]:
     """Return the table with its measures parsed as numbers, and warnings about bad cells."""
     table = Table("table", frame)
-    if chart.summary == "count" or not frame.columns.is_unique:
-        return frame, []
-    for name in _measures(chart):
-        if name in frame and kind_of(frame[name]) == "text" and looks_like_numbers(table, name):
-            code = numbers(table, name, "yColumns")
-            frame = frame.assign(**{name: evaluate(code, {table.name: frame})})
+    if codes := _conversions(table, chart):
+        frame = evaluate(table.assign(codes), {table.name: frame})
     return frame, table.warnings
 
 
@@ -375,10 +386,11 @@ def express_code(table: Table, chart: Chart, result: str) -> PandasCode:
             "its order depends on the table. Use to_python(example=table).", field="orderBy"
         )
     if table.frame is not None:
+        source = table.assign(_conversions(table, chart))
         if any(name is not None for name in table.frame.index.names):
             source += ".reset_index()"
         is_automatic = chart.kind == "auto"
-        frame, chart = _prepared(table.frame, chart)
+        frame, chart = _prepared(_with_numbers(table.frame, chart)[0], chart)
         if is_automatic and chart.x and chart.kind == "line":
             source += f".sort_values({literal(chart.x)})"
         source += f".astype({literal(floats)})" if (floats := _floats(frame, chart)) else ""
@@ -427,7 +439,6 @@ def express_code(table: Table, chart: Chart, result: str) -> PandasCode:
     if chart.order_labels and call not in ("imshow", "pie"):  # which follow the rows
         name = literal(chart.order_labels)
         parts.append(f"category_orders={{{name}: list({result}[{name}].cat.categories)}}")
-    helpers = pandas_helpers.definitions("\n".join(lines)) if lines else ()
     lines.append(f"{result} = px.{call}({', '.join(parts)})")
     if chart.order_labels and chart.order_labels == chart.x and call != "pie":
         lines.append(f'{result}.update_xaxes(type="category")')
@@ -435,7 +446,7 @@ def express_code(table: Table, chart: Chart, result: str) -> PandasCode:
         lines.append(f'{result}.update_traces(sort=False, direction="clockwise")')
     return PandasCode(
         lines,
-        imports=["import plotly.express as px", *helpers],
+        imports=["import plotly.express as px"],
         shown=f"{result}.show()",
     )
 

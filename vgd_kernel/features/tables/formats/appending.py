@@ -30,8 +30,8 @@ from vgd_kernel.features.tables.pandas_helpers.arrow_columns import (
     with_string_types,
 )
 from vgd_kernel.features.tables.pandas_helpers.common_types import append_rows, common_type
-from vgd_kernel.features.tables.pandas_helpers.notation import matching_share
-from vgd_kernel.features.tables.steps.columns import declared_order, order_warnings, unclear_date
+from vgd_kernel.features.tables.pandas_helpers.notation import DATE_TEXT, matching_share
+from vgd_kernel.features.tables.steps.columns import declared_order, order_warnings
 from vgd_kernel.features.tables.steps.table import kind_of
 
 _COMMA_NUMBER = re.compile(r"[;\n]-?\d+,\d+(?![^;\r\n])")
@@ -307,9 +307,7 @@ def _other_notation(new: Any, stored: Any, rule: Rule, decimal: str) -> str:
     if kind == "number" and rule.unit:
         return f'has "{rule.unit}" in the file, but plain numbers in the new rows. {advice}'
     if kind == "date" and (
-        rule.order
-        or rule.doubt == "dateOrder"
-        or matching_share(stored, unclear_date(is_compared=False))
+        rule.order or rule.doubt == "dateOrder" or matching_share(stored, f"(?:{DATE_TEXT})")
     ):
         return f"has another date format in the file than in the new rows, which use ISO. {advice}"
     return ""

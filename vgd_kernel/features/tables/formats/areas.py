@@ -91,7 +91,7 @@ def named_areas(path: Path) -> list[Area] | None:
     try:
         with zipfile.ZipFile(path) as archive:
             book = _root(archive, _BOOK)
-            return [*_tables(archive, book), *_defined_names(book)]
+            return [*_tables(archive), *_defined_names(book)]
     except zipfile.BadZipFile, LookupError, ValueError, ET.ParseError, TableError:
         return None
 
@@ -121,18 +121,24 @@ def names_of(areas: Sequence[Area] | None) -> list[str]:
     return list(dict.fromkeys(each.name for each in areas or ()))
 
 
-def _tables(archive: zipfile.ZipFile, book: ET.Element) -> Iterator[Area]:
+def sheet_parts(archive: zipfile.ZipFile) -> dict[str, str]:
+    """Return the part of each worksheet, by its name."""
     parts = _related_parts(archive, _BOOK, "worksheet")
-    for sheet in book.iterfind("{*}sheets/{*}sheet"):
-        id = next((value for key, value in sheet.items() if key.endswith("}id")), "")
-        for part in _related_parts(archive, parts[id], "table").values() if id in parts else ():
+    sheets = _root(archive, _BOOK).iterfind("{*}sheets/{*}sheet") if parts else ()
+    ids = {x.attrib["name"]: id for x in sheets for key, id in x.items() if key.endswith("}id")}
+    return {name: parts[id] for name, id in ids.items() if id in parts}
+
+
+def _tables(archive: zipfile.ZipFile) -> Iterator[Area]:
+    for sheet, sheet_part in sheet_parts(archive).items():
+        for part in _related_parts(archive, sheet_part, "table").values():
             table = _root(archive, part)
             columns = table.iterfind("{*}tableColumns/{*}tableColumn")
             area, total_rows = parse_range(table.attrib["ref"]), int(table.get("totalsRowCount", 0))
             yield replace(
                 area,
                 rows=area.rows[: len(area.rows) - total_rows],
-                sheet=sheet.attrib["name"],
+                sheet=sheet,
                 name=table.attrib["displayName"],
                 names=tuple(column.get("name", "") for column in columns),
                 header_rows=int(table.get("headerRowCount", "1")),

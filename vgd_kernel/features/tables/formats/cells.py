@@ -3,6 +3,7 @@
 import datetime
 from collections import Counter
 from collections.abc import Container, Sequence
+from dataclasses import field
 from typing import Any
 
 import pyarrow as pa
@@ -56,7 +57,7 @@ class Cells:
         total: The number and cells of a withheld last row. It is a total if it adds up, and data
             otherwise.
         categories: The labels such as "Total" of the rows that stay as data, with a warning.
-        merged: The columns in which a number is repeated, because its cell spans several rows.
+        merged: By column, the rows that repeat a number because its cell spans several rows.
         spreadsheet_rows: The row numbers in a spreadsheet, if cells have line breaks.
     """
 
@@ -65,7 +66,7 @@ class Cells:
     decimal: str = ""
     total: tuple[int, Sequence[Any]] | None = None
     categories: Container[str] = ()
-    merged: Sequence[str] = ()
+    merged: dict[str, set[int]] = field(default_factory=dict)
     spreadsheet_rows: Sequence[int] = ()
 
 

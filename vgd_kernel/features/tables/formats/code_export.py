@@ -262,6 +262,9 @@ def _conversion(code: str, name: str, reading: Reading, options: Options) -> str
         raise TableError(f'plain pandas has no type for column "{name}". Use to_python("flow").')
     if is_sqlite and rule.kind == "native" and column.dtype.kind == "b":
         code += ".map({None: None, 0: False, 1: True}.__getitem__).astype(object)"
+    if not options.is_strict and rule.kind not in ("text", "native"):
+        is_set = rule.kind in ("number", "date") and options.types.get(name)
+        code = f"without_misfits({code}{', are_words_empty=True' if is_set else ''})"
     if rule.kind == "native" or (rule.has_own_values and rule.kind != "text"):
         kinds = _KINDS.get(column.dtype.kind)
         return f"as_values({code}, {', '.join(map(literal, kinds))})" if kinds else code

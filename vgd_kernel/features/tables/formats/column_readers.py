@@ -21,7 +21,6 @@ from vgd_kernel.features.tables.formats.numbers import (
     NotNumbersError,
     as_decimals,
     count,
-    looks_like_number,
     matches,
     plain_integers,
     read_numbers,
@@ -33,17 +32,16 @@ from vgd_kernel.features.tables.formats.options import (
     digits_of,
     quoted,
 )
-from vgd_kernel.features.tables.formats.script_reading import (
-    DURATION,
-    ERROR_MARKERS,
-    NULL_MARKERS,
-    SPELLED,
-    read_durations,
-)
+from vgd_kernel.features.tables.formats.script_reading import DURATION, SPELLED, read_durations
 from vgd_kernel.features.tables.formats.string_bytes import (
     holds,
     may_be_padded,
     may_start_with,
+)
+from vgd_kernel.features.tables.pandas_helpers.notation import (
+    FORMULA_ERRORS,
+    NO_VALUE,
+    NULL_MARKERS,
 )
 from vgd_kernel.features.tables.steps.columns import minutes_caveat
 from vgd_kernel.features.tables.steps.table import is_code_name
@@ -82,7 +80,6 @@ class TypedColumn:
         misfit_count: The number of invalid cells.
         expected: The type that those cells violate, if the column stays text to preserve them.
         remark: Why the column stays text although it resembles another type.
-        needs_choice: Another reading is equally valid, so the remark is a warning and not a note.
     """
 
     values: Any
@@ -92,7 +89,6 @@ class TypedColumn:
     misfit_count: int = 0
     expected: str = ""
     remark: str = ""
-    needs_choice: bool = False
 
     def holds_numbers(self) -> bool:
         """Return whether it has numbers, even if it stays text for a few other cells."""
@@ -263,10 +259,8 @@ def _as_kind(column: Column, kind: str, options: Options) -> TypedColumn:
             return TypedColumn(integers, Rule("number"))
     try:
         return _convert(column, kind, options)
-    except CodesError as reason:
-        return replace(as_text(column), remark=str(reason))
     except (NotNumbersError, MixedDatesError) as reason:
-        return replace(as_text(column), remark=str(reason), needs_choice=True)
+        return replace(as_text(column), remark=str(reason))
 
 
 def _convert(column: Column, kind: str, options: Options) -> TypedColumn:
@@ -282,7 +276,8 @@ def _convert(column: Column, kind: str, options: Options) -> TypedColumn:
     unparsed = texts.filter(is_unparsed)
     rule.blanks = pc.unique(unparsed).to_pylist()
     is_misfit = pc.invert(_is_among(unparsed, NULL_MARKERS | {""}))
-    is_invalid = pc.and_not(is_misfit, _is_among(unparsed, ERROR_MARKERS))
+    markers = NO_VALUE if options.is_strict else NO_VALUE | FORMULA_ERRORS
+    is_invalid = pc.and_not(is_misfit, _is_among(unparsed, markers))
     if column.values is not None:
         values = _with_native_values(values, column.values, rule, column_type)
 
@@ -294,6 +289,8 @@ def _convert(column: Column, kind: str, options: Options) -> TypedColumn:
         if len(invalid):
             typed = _as_text_with_strays(column, rule)
             is_misfit = is_invalid
+    elif options.is_strict and count(is_invalid):
+        is_misfit = is_invalid  # the refusal names no marker
     typed.misfit_positions = positions.filter(is_misfit)
     first_positions = typed.misfit_positions[:_NAMED_CELLS].to_pylist()
     first_texts = unparsed.filter(is_misfit)[:_NAMED_CELLS].to_pylist()
@@ -377,7 +374,6 @@ def _as_ambiguous_text(column: Column, texts: Any, rule: Rule) -> TypedColumn:
     text = as_text(column)
     text.rule.doubt = rule.doubt
     text.remark = _ADVICE[rule.doubt].format(quoted(examples[0]))
-    text.needs_choice = True
     return text
 
 
@@ -397,8 +393,6 @@ def _as_text_of_other_values(
         text.remark = (
             f"it contains values such as {quoted(example)}. Set the column type to override this"
         )
-        # Codes are right as text. Numbers in two notations, such as 1.5 and 2,5, are not.
-        text.needs_choice = not are_codes or looks_like_number(example)
     return text
 
 
@@ -406,11 +400,6 @@ def _as_text_with_strays(column: Column, rule: Rule) -> TypedColumn:
     """Return numbers or dates as text, to keep the few cells that are none."""
     text = replace(as_text(column), expected=rule.kind)
     text.rule.decimal = rule.decimal  # appended rows must use it too
-    if "." in rule.thousands:
-        text.rule.caveat = (
-            "has points between thousands, which later steps take for decimal points unless "
-            "the remaining rows have a decimal comma. Set the column type to number"
-        )
     return text
 
 

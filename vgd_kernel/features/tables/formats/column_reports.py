@@ -30,20 +30,18 @@ from vgd_kernel.features.tables.formats.options import (
     quoted,
     row_numbers,
 )
-from vgd_kernel.features.tables.formats.script_reading import (
-    ERROR_MARKERS,
-    FORMULA_ERRORS,
-    NULL_MARKERS,
-)
 from vgd_kernel.features.tables.formats.string_bytes import holds
+from vgd_kernel.features.tables.pandas_helpers.notation import (
+    NO_VALUE,
+)
+from vgd_kernel.features.tables.refusal import Remedy
 from vgd_kernel.features.tables.steps.columns import DOUBTFUL_YEARS, TWO_DIGIT_YEARS
+from vgd_kernel.features.tables.steps.table import literal
 from vgd_kernel.features.tables.steps.warned_cells import WarnedCells, note_cells
 from vgd_kernel.model.errors import BadRows
 
 _NAMED_COLUMNS = 5
 _LOGGED_COLUMNS = 50
-_NO_VALUE = (NULL_MARKERS | ERROR_MARKERS | {""}) - FORMULA_ERRORS
-"""Nothing is lost if one of these becomes an empty cell."""
 
 
 def report_columns(
@@ -60,24 +58,27 @@ def report_columns(
         result = typed[column.name]
         if not options.types.get(column.name):
             reading.notes += _inference_notes(column, result)
-        _report_rule(column.name, result, reading)
+        _report_rule(column.name, result, options, reading)
         if options.infers(column.name):
             reading.warnings += _leap_second_warnings(column, result)
         for change in _text_changes(column, result, options, reading):
             changed_columns[change].append(column.name)
     reading.notes += [change_note(change, names) for change, names in changed_columns.items()]
-    _report_kept_cells(typed, cells, options, reading)
+    reading.notes += _kept_cell_notes(typed, cells)
     _report_emptied_cells(typed, cells, options, reading)
 
 
 def _report_merged_numbers(
     typed: dict[str, TypedColumn], cells: Cells, options: Options, reading: Reading
 ) -> None:
-    if names := {name for name in cells.merged if typed[name].holds_numbers()}:
-        (reading.warnings if names - options.types.keys() else reading.notes).append(
-            f"Merged numbers in {listed(sorted(names))} are repeated in each of their rows, so "
-            "sums count them several times. Unmerge them, or set the column type to confirm this."
+    if names := [name for name in cells.merged if typed[name].holds_numbers()]:
+        reading.notes.append(
+            f"Merged numbers in {listed(names)} are repeated in each of their rows."
         )
+    # A type that is set confirms that the number belongs to every row.
+    reading.merged_rows = {
+        name: cells.merged[name] for name in cells.merged if not options.types.get(name)
+    }
 
 
 def _text_changes(
@@ -112,10 +113,11 @@ def _inference_notes(column: Column, typed: TypedColumn) -> Iterator[str]:
         yield f"Column {name} was read as numbers, so {quoted(signed[0])} lost its plus sign."
 
 
-def _report_rule(name: str, typed: TypedColumn, reading: Reading) -> None:
+def _report_rule(name: str, typed: TypedColumn, options: Options, reading: Reading) -> None:
+    # Text loses nothing, and a step that needs its values fails, so only an ignored type warns.
+    remarks = reading.warnings if options.types.get(name) else reading.notes
     name, rule = quoted(name), typed.rule
     if typed.remark:
-        remarks = reading.warnings if typed.needs_choice else reading.notes
         remarks.append(f"Column {name} was read as text: {typed.remark}.")
     if rule.caveat:
         reading.warnings.append(f"Column {name} {rule.caveat}.")
@@ -146,28 +148,15 @@ def _leap_second_warnings(column: Column, typed: TypedColumn) -> Iterator[str]:
         )
 
 
-def _report_kept_cells(
-    typed: dict[str, TypedColumn], cells: Cells, options: Options, reading: Reading
-) -> None:
-    """Warn in one line of the cells that keep columns text, because they often have one cause."""
-    names = [name for name, column in typed.items() if column.expected]
-    if not names:
-        return
-    column = typed[names[0]]
-    outcome = "the column was read as text to keep it"
-    if column.misfit_count > 1:
-        outcome += f" and {column.misfit_count - 1:,} more"
-    outcome += f". Set the column type to {column.expected} to leave such cells empty, or to text"
-    others = []
-    for name in names[1:_NAMED_COLUMNS]:
-        at, text = typed[name].misfits[0]
-        others.append(f"{quoted(name)} ({quoted(text)} in row {cells.rows[at]})")
-    if rest := names[_NAMED_COLUMNS:]:
-        others.append(listed(rest))
-    if others:
-        outcome += f". Likewise for {', '.join(others)}"
-    _report_first(names[0], column, outcome, cells, options, reading)
-    _note_misfits(reading.warnings[-1], {name: typed[name] for name in names}, cells)
+def _kept_cell_notes(typed: dict[str, TypedColumn], cells: Cells) -> Iterator[str]:
+    """Yield a note for each column of numbers or dates that a few cells keep text."""
+    for name, column in [each for each in typed.items() if each[1].expected][:_LOGGED_COLUMNS]:
+        (at, text), rest = column.misfits[0], column.misfit_count - 1
+        more = f", like {rest:,} more" if rest else ""
+        yield (
+            f"Column {quoted(name)} was read as text: {quoted(text)} in row {cells.rows[at]} is "
+            f"not {_expected(column.expected)}{more}."
+        )
 
 
 def _report_emptied_cells(
@@ -178,7 +167,7 @@ def _report_emptied_cells(
     for name, column in typed.items():
         if column.misfit_count and not column.expected:
             blanks = {cell.lower() for cell in column.rule.blanks}
-            is_lossless = blanks and blanks <= _NO_VALUE and not options.is_strict
+            is_lossless = blanks and blanks <= NO_VALUE
             (markers if is_lossless else losses)[name] = column
     if markers:
         texts = {text for column in markers.values() for _, text in column.misfits}
@@ -217,9 +206,13 @@ def change_note(change: str, names: list[str]) -> str:
 def _report_first(
     name: str, typed: TypedColumn, outcome: str, cells: Cells, options: Options, reading: Reading
 ) -> None:
-    (at, text), kind = typed.misfits[0], typed.expected or typed.rule.kind
+    (at, text), kind = typed.misfits[0], typed.rule.kind
     seen = f"Row {cells.rows[at]}, column {quoted(name)}: {quoted(text)} is not {_expected(kind)}"
-    report_misfit(reading, options, seen, outcome, partial(_misfit_rows, name, typed, cells))
+    markers = list(dict.fromkeys(text for _, text in typed.misfits))
+    remedy = Remedy("Read it as empty", f"na_values={literal(markers)}", {"naValues": markers})
+    remedies = [remedy] if typed.misfit_count == len(typed.misfits) else []
+    rows = partial(_misfit_rows, name, typed, cells)
+    report_misfit(reading, options, seen, outcome, rows, *remedies)
 
 
 def _misfit_rows(name: str, typed: TypedColumn, cells: Cells) -> BadRows:

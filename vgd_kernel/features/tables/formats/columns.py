@@ -19,6 +19,7 @@ from vgd_kernel.features.tables.formats.column_readers import (
 )
 from vgd_kernel.features.tables.formats.column_reports import report_columns
 from vgd_kernel.features.tables.formats.merged_numbers import fractions_of, merged_pair
+from vgd_kernel.features.tables.formats.misfits import ACCEPT_MISFITS
 from vgd_kernel.features.tables.formats.missing_values import (
     without_marker_numbers,
     without_markers,
@@ -28,10 +29,10 @@ from vgd_kernel.features.tables.formats.options import (
     Options,
     Reading,
     Rule,
-    TableError,
     quoted,
 )
 from vgd_kernel.features.tables.pandas_helpers.arrow_columns import is_held
+from vgd_kernel.features.tables.refusal import RefusalError
 from vgd_kernel.toolkit.units.times import zone_name
 
 _THREE_PLACES = (
@@ -155,13 +156,14 @@ def borrowed_order(rule: Rule, examples: Iterable[Rule]) -> str:
 
 
 def _require_type(name: str, typed: TypedColumn, options: Options) -> None:
-    """Raise `TableError` if a column did not get the type that is set for it."""
+    """Raise `RefusalError` if a column did not get the type that is set for it."""
     forced, reason = options.types.get(name), typed.remark
     if forced == "integer" and typed.rule.caveat and pa.types.is_floating(typed.values.type):
         reason = "it has fractions or very large numbers"
     if forced and reason:
         text = f"column {quoted(name)} cannot be read as {forced}: {reason}."
-        raise TableError(f"{text} Fix the file, or change the column type.", field="types")
+        advice = "Fix the file, or change the column type."
+        raise RefusalError(f"{text} {advice}", ACCEPT_MISFITS, field="types")
 
 
 def to_series(values: Any) -> pd.Series[Any]:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from difflib import get_close_matches
 from typing import Any
 
+import numpy as np
 import pandas as pd
 import pyarrow as pa
 
@@ -78,6 +79,14 @@ def joined(parts: list[Part], options: Options) -> Reading:
         if name not in combined.frame.columns and names:
             raise no_column(name, combined.frame.columns, field=f"types.{at}.column")
 
+    combined.repeats = _repeats(files, counts, combined.frame.columns)
+    for name in options.merged_once:
+        if name not in combined.frame.columns and names:
+            raise no_column(name, combined.frame.columns, field="mergedOnce")
+        if all(part.guesses.get("format") != "excel" for _, part in parts):
+            text = 'Only a workbook has merged cells. Clear "Merged numbers to count once".'
+            raise TableError(text, field="mergedOnce")
+
     notes = [(source.label, part.notes) for source, part in files]
     combined.notes = _by_file(notes) if parts[1:] else summarize(notes[0][1])
     combined.notes += _untyped_columns(combined, names, options)
@@ -91,6 +100,22 @@ def joined(parts: list[Part], options: Options) -> Reading:
         if remarks[_MAX_REMARKS + 1 :]:
             remarks[_MAX_REMARKS:] = [f"And {len(remarks) - _MAX_REMARKS:,} more."]
     return combined
+
+
+def _repeats(files: list[Part], counts: list[int], columns: Iterable[str]) -> dict[str, bytes]:
+    """Return `Reading.repeats` for some files with their numbers of rows."""
+    merged = [{folded(name): x for name, x in part.merged_rows.items()} for _, part in files]
+    repeats = {}
+    for name in columns if any(merged) else ():
+        flags = [
+            np.isin(part.lines, [*rows[folded(name)]])
+            if folded(name) in rows
+            else np.zeros(count, bool)
+            for (_, part), rows, count in zip(files, merged, counts, strict=True)
+        ]
+        if (mask := np.concatenate(flags)).any():
+            repeats[name] = np.packbits(mask).tobytes()
+    return repeats
 
 
 def _sheet_choice(parts: list[Part]) -> str:
@@ -152,7 +177,7 @@ def _with_path_columns(frame: pd.DataFrame, part: Part, options: Options) -> pd.
 def _add_absent_fields(reading: Reading, options: Options) -> list[str]:
     """Add the typed fields that no JSON record has, unless they look mistyped; return warnings."""
     frame = reading.frame
-    if reading.guesses.get("format") not in ("json", "jsonl") or options.is_strict or frame.empty:
+    if reading.guesses.get("format") not in ("json", "jsonl") or frame.empty:
         return []
     untyped = [folded(name) for name in frame.columns if name not in options.types]
     absent = [name for name in options.types if name not in frame.columns]

@@ -16,11 +16,8 @@ import pyarrow.compute as pc
 
 from vgd_kernel.features.tables.formats.numbers import count, matches
 from vgd_kernel.features.tables.formats.options import DateOrder, Rule
-from vgd_kernel.features.tables.formats.script_reading import (
-    NULL_MARKERS,
-    has_full_year,
-    local_times,
-)
+from vgd_kernel.features.tables.formats.script_reading import has_full_year, local_times
+from vgd_kernel.features.tables.pandas_helpers.notation import NULL_MARKERS
 from vgd_kernel.features.tables.pandas_helpers.times import read_times, zone_of
 
 UTC = "Z|[+]00(?::?00)?"

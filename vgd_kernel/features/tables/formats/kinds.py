@@ -9,12 +9,8 @@ import pyarrow.compute as pc
 
 from vgd_kernel.features.tables.formats.dates import DATE_WORDS, SAME_DIGITS, looks_like_date
 from vgd_kernel.features.tables.formats.numbers import looks_like_number, matches
-from vgd_kernel.features.tables.formats.script_reading import (
-    DURATION,
-    ERROR_MARKERS,
-    NULL_MARKERS,
-)
-from vgd_kernel.features.tables.pandas_helpers.notation import UNIT
+from vgd_kernel.features.tables.formats.script_reading import DURATION
+from vgd_kernel.features.tables.pandas_helpers.notation import ERROR_MARKERS, NULL_MARKERS, UNIT
 
 TRUE = ("true", "wahr", "vrai", "verdadero", "vero", "waar")
 FALSE = ("false", "falsch", "faux", "falso", "onwaar")

@@ -12,7 +12,8 @@ from vgd_kernel.features.tables.formats.column_readers import UNGUARD
 from vgd_kernel.features.tables.formats.dates import looks_like_date
 from vgd_kernel.features.tables.formats.numbers import looks_like_number
 from vgd_kernel.features.tables.formats.options import Options, Reading, TableError, quoted
-from vgd_kernel.features.tables.formats.script_reading import MEAN, NULL_MARKERS, TOTAL
+from vgd_kernel.features.tables.formats.script_reading import MEAN, TOTAL
+from vgd_kernel.features.tables.pandas_helpers.notation import NULL_MARKERS
 
 Row = Sequence[Any]
 Merge = tuple[tuple[int, int], tuple[int, int]]

@@ -1,12 +1,12 @@
-"""Warns if a column has both 3.1 and 3.10, which are one number but two versions or sections.
+"""Finds the columns with both 3.1 and 3.10, which are one number but two versions.
 
-Both readings are valid unless a cell such as 3.05 or 3.00 shows that the digits after the point are
+They stay text, unless a cell such as 3.05 or 3.00 shows that the digits after the point are
 decimal places. Most columns of floats show that in their first rows, and need no further check.
 For the others, the readers collect the distinct *fractions*, the digits after the point. Only if
 two of those are equal as numbers, such as 1 and 10, is the column read again to find such a pair.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 import pyarrow as pa
@@ -37,10 +37,11 @@ def are_decimal_places(fractions: set[str]) -> bool:
     return _DECIMAL_PLACES in fractions
 
 
-def merge_warnings(
+def merged_columns(
     readings: Sequence[Reading], reread: Callable[[str], Iterable[Any]]
-) -> Iterator[str]:
-    """Yield a warning for each such column of some files; ``reread`` yields its strings."""
+) -> dict[str, str]:
+    """Return a `merged_pair` for each such column of some files; ``reread`` yields its strings."""
+    pairs = {}
     for name in dict.fromkeys(name for reading in readings for name in reading.fractions):
         fractions = {digits for each in readings for digits in each.fractions.get(name, ())}
         has_equal_ones = len({digits.rstrip("0") for digits in fractions}) < len(fractions)
@@ -49,10 +50,8 @@ def merge_warnings(
         texts = pc.utf8_trim_whitespace(pa.chunked_array(list(reread(name)), TEXT))
         texts = texts.filter(matches(texts, r"^\d+\.\d+$"))
         if pair := merged_pair(texts, pc.utf8_rtrim(texts, "0")):
-            yield (
-                f"Column {quoted(name)} has {pair}, which became the same number. Set the column "
-                "type to text or number."
-            )
+            pairs[name] = pair
+    return pairs
 
 
 def merged_pair(texts: Any, values: Any) -> str:

@@ -6,6 +6,8 @@ from vgd_kernel.features.tables.formats.options import Options, Reading
 from vgd_kernel.features.tables.refusal import RefusalError, Remedy
 from vgd_kernel.model.errors import BadRows
 
+ACCEPT_MISFITS = Remedy("Continue with a warning", 'on_misfit="warn"', {"onMisfit": "warn"})
+
 
 def report_misfit(
     reading: Reading,
@@ -21,7 +23,6 @@ def report_misfit(
         RefusalError: The reading is strict.
     """
     if options.is_strict:
-        accept = Remedy("Continue with a warning", 'on_misfit="warn"', {"onMisfit": "warn"})
         text = f"{seen}. Fix the file."
-        raise RefusalError(text, *remedies, accept, field="onMisfit", rows=rows())
+        raise RefusalError(text, *remedies, ACCEPT_MISFITS, field="onMisfit", rows=rows())
     reading.warnings.append(f"{seen}; {outcome}.")

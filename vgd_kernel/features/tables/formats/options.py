@@ -92,6 +92,7 @@ class Options:
         comparisons: Their text columns keep the marker, unless it is in ``na_values``.
         keeps_types: No string is converted or trimmed unless its column has a type in ``types``.
         is_strict: An invalid cell or row is an error, not a warning.
+        merged_once: The columns in which a merged number fills only its first row.
         joins_columns: Files may have different columns.
         file_column: The name of an added column with each row's file name.
         most_rows: A row limit for previews.
@@ -121,6 +122,7 @@ class Options:
     comparisons: tuple[Comparison, ...] = ()
     keeps_types: bool = False
     is_strict: bool = False
+    merged_once: tuple[str, ...] = ()
     joins_columns: bool = False
     file_column: str = ""
     most_rows: int | None = None
@@ -220,6 +222,8 @@ class Reading:
         empty_texts: The columns without values that the source declares as text.
         spellings: By column, the distinct strings of declared text that was converted.
         fractions: By column of inferred floats, the result of `fractions_of`.
+        merged_rows: By column, the sheet's rows that repeat a merged number.
+        repeats: The same rows of the whole table, as bitmaps.
         units: By column, the unit in a skipped row or in a number format.
         arguments: Arguments for pandas' reader of the format.
         footer_warnings: The warnings about rows that were skipped at the end.
@@ -249,6 +253,8 @@ class Reading:
     spellings: dict[str, Any] = field(default_factory=dict)
     empty_texts: set[str] = field(default_factory=set)
     fractions: dict[str, set[str]] = field(default_factory=dict)
+    merged_rows: dict[str, set[int]] = field(default_factory=dict)
+    repeats: dict[str, bytes] = field(default_factory=dict)
     units: dict[str, str] = field(default_factory=dict)
     arguments: dict[str, Any] = field(default_factory=dict)
     footer_warnings: list[str] = field(default_factory=list)

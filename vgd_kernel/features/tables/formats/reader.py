@@ -8,7 +8,7 @@ import tempfile
 from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial
-from itertools import chain
+from itertools import chain, tee
 from pathlib import Path
 from typing import Any
 
@@ -17,7 +17,7 @@ import pyarrow as pa
 from vgd_kernel.features.tables.formats.cells import TEXT, unique_names
 from vgd_kernel.features.tables.formats.concatenating import joined
 from vgd_kernel.features.tables.formats.files import format_of
-from vgd_kernel.features.tables.formats.merged_numbers import merge_warnings
+from vgd_kernel.features.tables.formats.merged_numbers import merged_columns
 from vgd_kernel.features.tables.formats.missing_values import empty_text_markers
 from vgd_kernel.features.tables.formats.options import (
     Options,
@@ -29,6 +29,8 @@ from vgd_kernel.features.tables.formats.options import (
 from vgd_kernel.features.tables.formats.parts import Part, files_of, naming, read_source
 from vgd_kernel.features.tables.formats.reconciling import reconcile
 from vgd_kernel.features.tables.formats.sources import Source, sources_of, without_secrets
+from vgd_kernel.features.tables.refusal import RefusalError
+from vgd_kernel.features.tables.steps.unreadable import notation_remedies
 
 __all__ = ["Part", "joined", "read_parts", "read_table"]
 
@@ -53,24 +55,20 @@ def read_parts(
     Raises:
         TableError: A file cannot be read.
     """
-    parts: list[Part] = []
     try:
         # Later steps may read a file again, so temporary copies stay until all are done.
         with tempfile.TemporaryDirectory(prefix="vgd-table-") as scratch:
-            sources = sources_of(location, Path(scratch), options)
-            for source in sources:
-                if options.most_rows and sum(len(p.frame) for _, p in parts) >= options.most_rows:
-                    parts[0][1].is_cut = True
-                    break
-                if merges_similar and parts and not options.most_rows:
-                    parts += _with_similar(source, sources, parts[-1], options)
-                else:
-                    parts += _read_alone(source, options)
-            if len(parts) > 1:
-                parts = reconcile(parts, options)
-            empty_text_markers(parts, options, Path(scratch), read_source)
+            sources, again = tee(sources_of(location, Path(scratch), options))
+            parts = _read_all(sources, options, merges_similar=merges_similar)
             readings = [reading for _, reading in parts]
-            readings[0].warnings += merge_warnings(readings, partial(_strings, parts, options))
+            if pairs := merged_columns(readings, partial(_strings, parts, options)):
+                options = replace(options, types={**options.types, **dict.fromkeys(pairs, "text")})
+                parts = _read_all(again, options, merges_similar=merges_similar)
+                parts[0][1].notes += [
+                    f"Column {quoted(name)} was read as text: {pair} would be the same number."
+                    for name, pair in pairs.items()
+                ]
+            empty_text_markers(parts, options, Path(scratch), read_source)
             # This comes last, because another file may have settled an ambiguous column.
             if options.is_strict:
                 for source, part in parts:
@@ -84,6 +82,19 @@ def read_parts(
         raise TableError(f"Could not read {name}: {reason}.") from None
     except MemoryError:
         raise TableError("The table does not fit in memory. Split the file.") from None
+
+
+def _read_all(sources: Iterator[Source], options: Options, *, merges_similar: bool) -> list[Part]:
+    parts: list[Part] = []
+    for source in sources:
+        if options.most_rows and sum(len(p.frame) for _, p in parts) >= options.most_rows:
+            parts[0][1].is_cut = True
+            break
+        if merges_similar and parts and not options.most_rows:
+            parts += _with_similar(source, sources, parts[-1], options)
+        else:
+            parts += _read_alone(source, options)
+    return reconcile(parts, options) if len(parts) > 1 else parts
 
 
 def _read_alone(source: Source, options: Options) -> list[Part]:
@@ -108,9 +119,9 @@ def _refuse_ambiguous(source: Source, part: Reading, options: Options) -> None:
     """Raise `TableError` if a column whose type is set stayed text because of its notation."""
     for name, rule in part.rules.items():
         if rule.doubt and (forced := options.types.get(name)):
-            setting = "decimal separator" if rule.doubt == "decimal" else "date order"
             text = f"{source.label}: column {quoted(name)} cannot be read as {forced}"
-            raise TableError(f"{text}: it is ambiguous. Choose the {setting}.", field=rule.doubt)
+            remedies = notation_remedies(rule.doubt)
+            raise RefusalError(f"{text}: it is ambiguous.", *remedies, field=rule.doubt)
 
 
 def _sheets(source: Source, options: Options) -> list[Part]:

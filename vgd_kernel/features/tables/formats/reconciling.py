@@ -52,8 +52,7 @@ def reconcile(parts: list[Part], options: Options) -> list[Part]:
             reconciled += [(each, read_source(each, as_text)) for each, _ in own]
     for name, reason in conflicts.items():
         label = quoted(labels.get(name, name))
-        remarks = reconciled[0][1].notes if name in declared else reconciled[0][1].warnings
-        remarks.append(f"Column {label} was read as text: {reason}.")
+        reconciled[0][1].notes.append(f"Column {label} was read as text: {reason}.")
     return reconciled
 
 

@@ -12,6 +12,8 @@ from typing import Any
 import pandas as pd
 
 from vgd_kernel.features.tables.pandas_helpers.notation import (
+    FORMULA_ERRORS,
+    NO_VALUE,
     UNIT,
     bare_numbers,
     number_pattern,
@@ -19,17 +21,8 @@ from vgd_kernel.features.tables.pandas_helpers.notation import (
 )
 from vgd_kernel.features.tables.pandas_helpers.times import plain_clocks, read_times
 
-NULL_MARKERS = frozenset({"na", "nan", "nat", "null", "none", "\\n", "<na>", "-", "–", "—", "."})
-"""Common markers for a missing value among numbers and dates."""
-
 TEXT_MARKERS = ("NA", "NULL")
 """These also mark missing text, if the file uses them among numbers or dates."""
-
-FORMULA_ERRORS = frozenset({"#div/0!", "#value!", "#wert!", "#ref!", "#num!", "#name?"})
-ERROR_MARKERS = FORMULA_ERRORS | {
-    "n/a", "n.a.", "k.a.", "?", "..", "...", "--", "#n/a", "#nv", "missing",
-}  # fmt: skip
-"""Markers for a missing value that are reported, and that a strict reading refuses."""
 
 TOTAL_WORD = (
     r"(?:(?:grand|sub)[ -]?)?(?:totals?|sum|summe|gesamt(?:summe|ergebnis)?|insgesamt|"
@@ -159,7 +152,14 @@ def require_total(figure: float, total: pd.Series) -> None:
 def present(cells: pd.Series) -> pd.Series:
     """Return trimmed strings, without the markers for a missing value."""
     texts: pd.Series = cells.astype("str").str.strip()
-    return texts.mask(texts.str.lower().isin({"", *NULL_MARKERS, *ERROR_MARKERS}))
+    return texts.mask(texts.str.lower().isin(NO_VALUE))
+
+
+def without_misfits(cells: pd.Series, *, are_words_empty: bool = False) -> pd.Series:
+    """Return cells without formula errors, and optionally without words."""
+    texts = cells.astype("str").str.strip().str.lower()
+    is_word = ~texts.str.contains(r"\d|inf") & are_words_empty
+    return cells.mask(is_word | texts.isin(FORMULA_ERRORS))
 
 
 def narrowed(values: pd.Series) -> pd.Series:
@@ -200,9 +200,7 @@ def as_numbers(
     has_other = cells.str.replace(unit or " ", "").str.contains(UNIT) & cells.str.contains(r"\d")
     require_cells(cells, ~has_other, f"a number {unit}".strip())
     cells = bare_numbers(cells)
-    if is_set:
-        cells = cells.where(cells.str.contains(r"\d|[iI]nf"))
-    else:
+    if not is_set:
         is_code = cells.str.match(r"-?0\d|\+[\d ]{8,}$|\d+[eE]\d+$")
         require_cells(cells, ~is_code, "a number, not a code")
         are_months = cells.str.match(MONTH).sum() == cells.count() > 1
@@ -253,8 +251,6 @@ def as_dates(
 ) -> pd.Series:
     """Return dates. They must not fit the `rival` format too, and `zone` must keep their times."""
     cells = present(cells)
-    if is_set:
-        cells = cells.where(cells.str.contains(r"\d"))
     dates, *others = (read_times(cells, each, utc=bool(zone)) for each in formats)
     dates = dates if dates.dt.nanosecond.any() else dates.dt.as_unit("us")
     for other in others:

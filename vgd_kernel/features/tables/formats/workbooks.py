@@ -18,8 +18,9 @@ from vgd_kernel.features.tables.formats.areas import (
     named_areas,
     names_of,
     parse_range,
+    sheet_parts,
 )
-from vgd_kernel.features.tables.formats.cells import Cells
+from vgd_kernel.features.tables.formats.cells import Cells, column_of
 from vgd_kernel.features.tables.formats.grid import cells_of
 from vgd_kernel.features.tables.formats.layout import Header, Merge, filled, find_header
 from vgd_kernel.features.tables.formats.numbers import looks_like_number
@@ -30,6 +31,7 @@ from vgd_kernel.features.tables.formats.options import (
     listed,
     quoted,
 )
+from vgd_kernel.features.tables.pandas_helpers.notation import UNCALCULATED, UNIT
 from vgd_kernel.toolkit.python.libraries import import_failure
 
 MAX_CELLS = 50_000_000
@@ -47,11 +49,11 @@ _DROPPED_CONTENT = {
     "error": re.compile(rb' t="e"'),
     "zeros": re.compile(rb'formatCode="(?:\\?\()?00'),
     "1904": re.compile(rb'date1904="(?:1|true)"'),
-    "formula": re.compile(
-        rb'<c r="(\w+)"(?: s="\d+")?(?: t="n")?(?: cm="\d+")?>'
-        rb"<f\b[^>]*(?:/>|>[^<]*</f>)(?:</c>|<v ?/>|<v></v>)"
-    ),
 }
+_FORMULA_WITHOUT_RESULT = re.compile(
+    rb'<c r="(\w+)"(?: s="\d+")?(?: t="n")?(?: cm="\d+")?>'
+    rb"<f\b[^>]*(?:/>|>[^<]*</f>)(?:</c>|<v ?/>|<v></v>)"
+)
 
 
 @contextlib.contextmanager
@@ -112,7 +114,8 @@ def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
         reading.notes.append(
             f"Sheet {quoted(sheet.name)} was read. Other sheets: {listed(others)}."
         )
-    units = _restore(path, sheet.name, rows, area, reading)
+    marks, formulas = _dropped_content(path, sheet.name, area)
+    units = _restore(path, sheet.name, rows, area, options, reading) if marks else {}
     if area.reference:
         reading.area = area = replace(area, sheet=sheet.name)
         rows, merges = area.cells(rows), area.merges(merges)
@@ -123,18 +126,25 @@ def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
         options = replace(options, footer_rows=0, is_footer_guessed=True)
     numbered = enumerate(header.names, area.columns.start + 1)
     reading.units |= {name: units[at] for at, name in numbered if at in units}
-    repeated = set[int]()
+    repeats: dict[int, set[int]] = {}
     for (top, left), (bottom, _) in merges:
         if top < header.end:
             continue
-        for below in rows[top + 1 : bottom + 1]:
+        for number, below in enumerate(rows[top + 1 : bottom + 1], top + 2):
             if left < len(below):  # a cell that spans rows is the value of each
                 below[left] = rows[top][left]
                 reading.irregularity = "it has cells merged across rows"
                 if looks_like_number(str(below[left])):
-                    repeated.add(left)
+                    repeats.setdefault(left, set()).add(number)
     cells = cells_of(rows, header, options, reading)
-    cells.merged = [column.name for at, column in enumerate(cells.columns) if at in repeated]
+    if formulas:
+        _mark_formulas(formulas, cells, rows, options, reading)
+    for at in repeats.keys() & range(len(cells.columns)):
+        if (name := cells.columns[at].name) in options.merged_once:
+            values = ["" if row in repeats[at] else rows[row - 1][at] for row in cells.rows]
+            cells.columns[at] = column_of(name, values)
+        else:
+            cells.merged[name] = repeats[at]
     for column in cells.columns:
         if column.values is not None and column.values.type == pa.float64():
             column.values = _integers_if_possible(column.values)
@@ -189,31 +199,23 @@ def _header_of_area(
     return find_header(rows, options, reading, merges)
 
 
-def _has_mark(xml: bytes, mark: str, area: Area) -> bool:
-    """Return whether a part has `_DROPPED_CONTENT`; a formula counts only within the area."""
-    matches = _DROPPED_CONTENT[mark].finditer(xml)
-    if mark != "formula" or not area.reference:
-        return any(matches)
-    cells = (parse_range(f"{cell}:{cell}") for cell in (each[1].decode() for each in matches))
-    return any(area.has(cell.rows[0], cell.columns[0]) for cell in cells)
+def _dropped_content(path: Path, sheet: str, area: Area) -> tuple[set[str], set[tuple[int, int]]]:
+    """Return the signs that `_restore` is needed, and the formulas that have no result.
 
-
-def _restore(
-    path: Path, name: str, rows: list[list[Any]], area: Area, reading: Reading
-) -> dict[int, str]:
-    """Restore the xlsx cell contents that calamine drops. Slow, but rarely needed.
-
-    These are errors such as ``#DIV/0!``, and leading zeros that come from a number format.
-
-    Returns:
-        The units in number formats, by column number.
+    A formula has its row number, and its column's position in the area.
     """
     marks: set[str] = set()
+    formulas = set[tuple[int, int]]()
     with contextlib.suppress(zipfile.BadZipFile), zipfile.ZipFile(path) as archive:
         for part in archive.namelist():
             if re.fullmatch(r"xl/(styles|workbook|worksheets/[^/]*)\.xml", part):
                 xml = archive.read(part)
-                marks |= {mark for mark in _DROPPED_CONTENT if _has_mark(xml, mark, area)}
+                marks |= {mark for mark, pattern in _DROPPED_CONTENT.items() if pattern.search(xml)}
+                names = _FORMULA_WITHOUT_RESULT.findall(xml)
+                for name in names if names and sheet_parts(archive).get(sheet) == part else ():
+                    cell = parse_range(f"{name.decode()}:{name.decode()}")
+                    if area.has(row := cell.rows[0], at := cell.columns[0]):
+                        formulas.add((row + 1, at - area.columns.start))
                 if part == "xl/styles.xml":
                     symbols = set(_UNIT.findall(html.unescape(xml.decode(errors="replace"))))
                     # The built-in currency formats have a number, but no text with a symbol.
@@ -221,17 +223,48 @@ def _restore(
                         symbols.add("$")
                     if len(symbols) > 1:
                         marks.add("units")
-    if "formula" in marks:
-        reading.warnings.append(
-            "The workbook contains formulas that were never calculated, so their cells are empty. "
-            "Open and save it in a spreadsheet application."
-        )
-    if not marks - {"formula"}:
-        return {}
+    return marks, formulas
+
+
+def _mark_formulas(
+    formulas: set[tuple[int, int]],
+    cells: Cells,
+    rows: list[list[Any]],
+    options: Options,
+    reading: Reading,
+) -> None:
+    """Put an error value in the table's formulas that have no result, so that sums refuse them."""
+    numbers, width = set(cells.rows), len(cells.columns)
+    own = {(row, at) for row, at in formulas if row in numbers and at < width and options.is_strict}
+    for at in {at for _, at in own}:
+        values = [UNCALCULATED if (row, at) in own else rows[row - 1][at] for row in cells.rows]
+        cells.columns[at] = column_of(cells.columns[at].name, values)
+        reading.irregularity = "it has formulas without a result"
+    # A row that has only such formulas looks empty, and so it was skipped.
+    has_lost_rows = any(row > len(rows) or not filled(rows[row - 1]) for row, _ in formulas)
+    is_marked = options.is_strict and not has_lost_rows
+    (reading.notes if is_marked else reading.warnings).append(
+        "The sheet contains formulas that were never calculated, so their cells "
+        f"{f'show {UNCALCULATED}' if is_marked else 'are empty'}. Open and save the workbook in a "
+        "spreadsheet application."
+    )
+
+
+def _restore(
+    path: Path, name: str, rows: list[list[Any]], area: Area, options: Options, reading: Reading
+) -> dict[int, str]:
+    """Restore the xlsx cell contents that calamine drops. Slow, but rarely needed.
+
+    These are errors such as ``#DIV/0!``, and leading zeros or currencies that come from a format.
+
+    Returns:
+        The units in number formats, by column number.
+    """
     from openpyxl import load_workbook
     from openpyxl.utils import column_index_from_string
 
     units: dict[str, set[str]] = {}
+    amounts: dict[str, list[tuple[list[Any], int, str]]] = {}
     with (
         path.open("rb") as file,
         contextlib.closing(load_workbook(file, read_only=True, data_only=True)) as book,
@@ -243,7 +276,10 @@ def _restore(
                     continue
                 if isinstance(cell.value, int | float):
                     own = units.setdefault(cell.column_letter, set())
-                    own.update(_UNIT.findall(cell.number_format))
+                    own.update(symbols := _UNIT.findall(cell.number_format))
+                    if symbols:
+                        text = f"{cell.value:.15g} {symbols[0]}"
+                        amounts.setdefault(cell.column_letter, []).append((row, at, text))
                 is_clock = isinstance(cell.value, datetime) and isinstance(row[at], time)
                 if is_clock and cell.value < book.epoch and _NEGATIVE not in reading.warnings:
                     reading.warnings.append(_NEGATIVE)
@@ -260,6 +296,12 @@ def _restore(
                 reading.irregularity = (
                     "it has error values, or leading zeros that come from cell formatting"
                 )
+    for letter, own in units.items():
+        if len(own) > 1 and options.is_strict and all(re.fullmatch(UNIT, each) for each in own):
+            for row, at, text in amounts[letter]:  # as text, they cannot be added up by mistake
+                row[at] = text
+            own.clear()
+            reading.irregularity = "it has several currencies that come from cell formatting"
     reading.warnings += [
         f"The sheet's column {letter} is formatted with several currencies or units, "
         f"{listed(sorted(own))}, but only its numbers were read. Put them in a column of their own."

@@ -12,13 +12,13 @@ import pandas as pd
 import pyarrow as pa
 
 from vgd_kernel.features.tables.formats.options import Format, listed, quoted
-from vgd_kernel.features.tables.formats.script_reading import NULL_MARKERS
 from vgd_kernel.features.tables.formats.script_writing import (
     EXACT_IN_EXCEL,
     for_excel,
     plain,
 )
 from vgd_kernel.features.tables.pandas_helpers import arrow_columns, strings
+from vgd_kernel.features.tables.pandas_helpers.notation import NULL_MARKERS
 from vgd_kernel.features.tables.steps.columns import stray_word_columns
 from vgd_kernel.features.tables.steps.integers import magnitude
 from vgd_kernel.features.tables.steps.table import kind_of

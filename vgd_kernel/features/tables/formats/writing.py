@@ -50,8 +50,8 @@ from vgd_kernel.features.tables.formats.write_losses import (
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.pandas_helpers import arrow_columns, strings
 from vgd_kernel.features.tables.pandas_helpers.notation import numbers_beside_words
-from vgd_kernel.features.tables.steps.columns import cells as named_cells
 from vgd_kernel.features.tables.steps.table import PandasCode, Table, kind_of, literal
+from vgd_kernel.features.tables.steps.warned_cells import cells as named_cells
 from vgd_kernel.system.files import locked_folder
 from vgd_kernel.system.sqlite import opened
 

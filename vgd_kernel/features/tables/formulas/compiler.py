@@ -37,15 +37,14 @@ from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.features.tables.steps.code_tree import callee, tree_of
 from vgd_kernel.features.tables.steps.columns import (
     LongNumber,
-    day_order_warnings,
     looks_like_numbers,
     read_number,
     warn_of_equal_numbers,
-    warn_of_unclear_separator,
 )
 from vgd_kernel.features.tables.steps.integers import bound_of, fitting, operand, unsigned_division
 from vgd_kernel.features.tables.steps.interpreter import evaluate
 from vgd_kernel.features.tables.steps.table import literal
+from vgd_kernel.features.tables.steps.unreadable import refusal
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.fields import Text, has_environment, tolerant
 
@@ -103,7 +102,13 @@ def value_of(scope: Scope, syntax: Syntax, *, is_rounded: bool = False) -> Value
     if _is_operator(syntax, "not") and (opposite := _opposite(syntax.parts[0])):
         return value_of(scope, opposite)
     if syntax.form == "call":
-        value = _call(scope, _by_position(scope, syntax), is_rounded=is_rounded)
+        conditions = scope.conditions
+        if conditions and not function_named(scope, syntax.value, syntax.span).is_row_wise:
+            scope.conditions = []  # it also needs the rows that "if" does not choose
+        try:
+            value = _call(scope, _by_position(scope, syntax), is_rounded=is_rounded)
+        finally:
+            scope.conditions = conditions
     else:
         value = _operation(scope, syntax, is_rounded=is_rounded)
     if _is_too_complex(value.code):
@@ -295,12 +300,16 @@ def operate(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None =
     if sign == "null":
         return Value(f"{scope.series(parts[0]).within()}.isna()", "boolean")
     if sign == "in":
-        return _membership(scope, parts[0], parts[1:])
+        with scope.ignoring_strays():
+            return _membership(scope, parts[0], parts[1:])
     return _binary(scope, sign, parts, span)
 
 
 def _binary(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None) -> Value:
     left, right = parts
+    if sign in ("==", "!="):
+        with scope.ignoring_strays():
+            return _compare(scope, sign, left, right)
     if sign in _MIRRORED:
         return _compare(scope, sign, left, right)
     if sign == "-" or (sign == "+" and {"date", "number"} & {left.kind, right.kind}):
@@ -498,7 +507,10 @@ def _may_compare_by_value(sign: str, left: Value, right: Value) -> bool:
     text = right.constant if isinstance(right.constant, str) else ""
     if re.match(r"\d{4}-\d\d-\d\d", text):
         return True
-    return sign not in ("==", "!=") and bool(right.column or re.match(r"-?\d+:\d\d", text))
+    from vgd_kernel.features.tables.pandas_helpers.notation import DATE_TEXT  # it loads pandas
+
+    is_time = re.match(rf"-?\d+:\d\d|{DATE_TEXT}", text)
+    return sign not in ("==", "!=") and bool(right.column or is_time)
 
 
 def _shift(scope: Scope, sign: str, left: Value, right: Value) -> Value:
@@ -565,7 +577,9 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
         exact = scope.decimals if left.is_decimal or right.is_decimal else scope.exact
         return Value(f'compare_exactly({exact(left)}, "{sign}", {exact(right)})', "boolean")
     if _may_compare_by_value(sign, left, right):
-        _warn_of_text_readings(scope, left, right)
+        _check_text_readings(scope, left, right)
+        if sign not in ("==", "!="):
+            left, right = scope.by_value(left), scope.by_value(right)
         left, right = scope.alike(left, right)
         return Value(f'compare_text({left.code}, "{sign}", {right.code})', "boolean")
     return _compare_with_operator(scope, sign, left, right)
@@ -591,17 +605,20 @@ def _compare_with_operator(scope: Scope, sign: str, left: Value, right: Value) -
     return Value(code, "boolean", Binding.COMPARISON)
 
 
-def _warn_of_text_readings(scope: Scope, *values: Value) -> None:
-    """Warn if text columns that are compared by value have ambiguous dates or numbers."""
+def _check_text_readings(scope: Scope, *values: Value) -> None:
+    """Refuse unclear dates in text that is compared by value, and warn of equal numbers."""
     table = scope.table
     if table.frame is None:
         return
     names = [value.column for value in values if value.column]
     for name in names:
-        table.warn(*day_order_warnings(name, table.frame[name]))
+        column = table.frame[name]
+        if (
+            functions()["lacks_day_order"](column)
+            and (mask := functions()["unclear_dates"](column)).any()
+        ):
+            raise refusal(table, name, scope.field, "order", mask)
     if len(names) == 2 and all(map(scope.holds_numbers, values)):
-        for name in names:
-            warn_of_unclear_separator(table, name, table.frame[name])
         warn_of_equal_numbers(table, *names)
 
 
@@ -708,7 +725,7 @@ def _isin_code(scope: Scope, value: Value, subject: Value, items: Sequence[Value
         code += ".dt.normalize()"
     dates = [item.code for item in items if _may_compare_by_value("==", value, item)]
     if dates:
-        _warn_of_text_readings(scope, value)
+        _check_text_readings(scope, value)
         code = f"as_listed_dates({code}, [{', '.join(dates)}])"
     items_code = f"[{', '.join(item.code for item in items)}]"
     frame = scope.table.frame

@@ -10,6 +10,7 @@ from vgd_kernel.features.tables.formulas.compiler import (
 from vgd_kernel.features.tables.formulas.functions import call
 from vgd_kernel.features.tables.formulas.values import Scope, Value, constant
 from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.features.tables.refusal import RefusalError
 from vgd_kernel.features.tables.steps.columns import looks_like_numbers, read_date, read_number
 from vgd_kernel.features.tables.steps.table import ColumnTypeError, Table
 from vgd_kernel.model.fields import Item, Text
@@ -56,6 +57,9 @@ class Condition(Item):
         scope.field = f"{field}.{'values' if test == 'in' else 'value'}"
         try:
             claim = self._predicate(scope, test, column)
+        except RefusalError as error:
+            error.field = f"{field}.column"
+            raise
         except ColumnTypeError as error:
             raise FieldError(str(error), field=f"{field}.column") from None
         except FieldError as error:

@@ -14,16 +14,14 @@ from vgd_kernel.features.tables.formulas.parser import Span, wrong
 from vgd_kernel.features.tables.formulas.quotients import ROUNDINGS
 from vgd_kernel.features.tables.formulas.values import Binding, Scope, Value, constant
 from vgd_kernel.features.tables.pandas_helpers import functions
-from vgd_kernel.features.tables.steps.columns import cells as named_cells
 from vgd_kernel.features.tables.steps.columns import (
     comparable,
     has_lists,
-    has_mixed_codes,
-    warn_of_equal_numbers,
 )
 from vgd_kernel.features.tables.steps.integers import bound_of, fitting, operand
 from vgd_kernel.features.tables.steps.interpreter import evaluate
 from vgd_kernel.features.tables.steps.table import Kind, literal
+from vgd_kernel.features.tables.steps.warned_cells import cells as named_cells
 from vgd_kernel.model import UNDEFINED
 
 _MAX_COUNT = 10_000
@@ -393,10 +391,6 @@ def extreme(name: str) -> Write:
         elif "duration" in kinds:
             kind = "duration"
         frame, first = scope.table.frame, arguments[0]
-        is_column = kinds == {"text"} and frame is not None and first.column and not arguments[1:]
-        if is_column and has_mixed_codes(scope.table, str(first.column)):
-            code = comparable(scope.table, str(first.column), "expression")
-            return Value(f"{code}.{name}()", "text", is_single=True)
         if arguments[1:]:
             same = in_common_type(scope, arguments, kind)
         else:
@@ -416,8 +410,7 @@ def extreme(name: str) -> Write:
             return same[0].like(f'column_summary({column}, "{name}")')
         if kinds == {"text"} and frame is not None and first.column:
             is_code = functions()["has_codes"](frame[first.column])
-            warn_of_equal_numbers(scope.table, first.column)
-            code = f"comparable_text({first.code}).{name}()"
+            code = f"{comparable(scope.table, first.column, scope.field)}.{name}()"
             return Value(code, "text" if is_code else "number", is_single=True, is_numeral=is_code)
         return replace(same[0].like(f"{column}.{name}()"), is_single=True)
 
@@ -443,7 +436,15 @@ def _converter(kind: Kind) -> Write:
     return write
 
 
-_TO_NUMBER = _converter("number")
+def _number(scope: Scope, value: Value, *, strict: bool = True) -> Value:
+    if strict or value.kind != "text":
+        return _converter("number")(scope, value)
+    scope.may_be_na = True
+    return Value(
+        f"parse_numbers(plain_numbers({scope.series(scope.to('text', value)).code}))", "number"
+    )
+
+
 _TO_DATE = _converter("date")
 _CONTAINS = "{0}.str.contains({1}, case=False, regex=False, na=False)"
 _REPLACE = "{0}.str.replace({1}, {2}, regex=False)"
@@ -454,7 +455,8 @@ FUNCTIONS = (
        "unknown", _if, offered_on=None),
     _F("coalesce(value, *others)", "Returns the first non-missing value.", "unknown", _coalesce),
     _F("is_empty(value)", "True if the value is missing or an empty string.", "boolean", is_empty),
-    _F("number(text)", "Converts text to a number.", "number", _TO_NUMBER),
+    _F("number(text, *, strict: bool = True)", "Converts text to a number. Other text is an error, "
+       "or without strict an empty cell.", "number", _number),
     _F("decimal(number, digits)", "Rounds to an exact decimal type.", "number", _decimal),
     _F("text(value)", "Converts any value to text.", "text", _converter("text")),
     _F("date(text, *parts)", 'The day of a timestamp or of text such as "2024-01-31"; or '

@@ -7,8 +7,8 @@ from dataclasses import replace
 
 from vgd_kernel.features.tables.formulas.values import Binding, Scope, Value
 from vgd_kernel.features.tables.pandas_helpers import functions
-from vgd_kernel.features.tables.steps.columns import cells
 from vgd_kernel.features.tables.steps.interpreter import evaluate
+from vgd_kernel.features.tables.steps.warned_cells import cells
 
 _are_rows_made_up = ContextVar("are_rows_made_up", default=False)
 

@@ -7,7 +7,8 @@ import ast
 import datetime
 import math
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import replace
 from enum import IntEnum
 from typing import Any
@@ -21,6 +22,7 @@ from vgd_kernel.features.tables.steps import columns
 from vgd_kernel.features.tables.steps.code_tree import calls_in, columns_in
 from vgd_kernel.features.tables.steps.interpreter import evaluate
 from vgd_kernel.features.tables.steps.table import Kind, MissingColumnError, Table, literal
+from vgd_kernel.features.tables.steps.unreadable import checked_code, require_values
 from vgd_kernel.model import UNDEFINED
 
 _CLOCK_TIME = r"([01]?\d|2[0-3]):[0-5]\d(:[0-5]\d(\.\d{1,6})?)?"
@@ -172,6 +174,27 @@ class Scope:
         self.window = Window()
         self._operands: dict[str, tuple[str, str, str]] = {}
 
+    @property
+    def chosen_rows(self) -> Table:
+        """The table, of which a conversion needs only the rows that ``if`` has chosen."""
+        return replace(self.table, row_conditions=tuple(self.conditions))
+
+    @contextmanager
+    def ignoring_strays(self) -> Iterator[None]:
+        """Let a test for equality convert numbers and dates, which no other text equals."""
+        table, self.table = self.table, replace(self.table, strays="ignore")
+        try:
+            yield
+        finally:
+            self.table = table
+
+    def by_value(self, value: Value) -> Value:
+        """Return text for ``<`` or ``>``, after checking any numbers or dates that it holds."""
+        if value.column is None:
+            return value
+        require_values(self.chosen_rows, value.column, self.field)
+        return replace(value, code=checked_code(self.chosen_rows, value.code))
+
     def wrong(self, problem: str, advice: str, span: Span | None) -> FieldError:
         """Return the error for a part of the expression."""
         return wrong(problem, advice, self.field, span)
@@ -294,7 +317,7 @@ class Scope:
         if isinstance(number.constant, columns.LongNumber):
             number = constant(number.constant.digits)
         if value.kind == "text" and value.column:
-            return f"plain_numbers({value.code})"
+            return f"plain_numbers({checked_code(self.chosen_rows, value.code, 'number')})"
         return self.series(number).within()
 
     def note_decimal_form(
@@ -397,26 +420,19 @@ class Scope:
         return self._calculated_to(kind, value)
 
     def parsed(self, kind: Kind, text: Value) -> Value:
-        """Parse calculated strings, and name those that become empty where ``if`` chooses them."""
-        self.may_gain_na = True
-        table, code = self.table, _PARSERS[kind].format(text.code)
+        """Parse calculated strings like a column."""
+        self.may_gain_na, table = True, self.table
         if table.frame is None:
-            return Value(code, kind)
-        frames = {table.name: table.frame}
-        texts, results = evaluate(text.code, frames).astype("string"), evaluate(code, frames)
-        is_lost = results.isna() & texts.str.contains(r"\S", na=False)
-        for condition in self.conditions:
-            is_lost &= evaluate(condition, frames)
-        if is_lost.any():
-            places = columns.cells(
-                texts, is_lost.to_numpy(bool, na_value=False), is_second=table.is_second
-            )
-            table.warn(f"Text that is not {_NOUNS[kind]} counts as empty: {places}.")
-        if kind == "number":
-            used = iter(columns_in(text.code))
-            columns.warn_of_unclear_separator(table, next(used, "the result"), texts)
-            columns.warn_of_rounding(table, f"plain_numbers({text.code})")
-        return Value(code, kind, has_zone=hasattr(results.dtype, "tz"))
+            return Value(_PARSERS[kind].format(text.code), kind)
+        texts = evaluate(text.code, {table.name: table.frame}).astype("string")
+        names = table.frame.columns.tolist()
+        name = f"{next(iter(columns_in(text.code)), 'result')} (calculated)"
+        frame = table.frame.assign(**{name: texts})
+        self.table = replace(table, frame=frame, input_columns=table.input_columns or names)
+        try:
+            return self.to(kind, replace(text, column=name))
+        finally:
+            self.table = table
 
     def _duration(self, value: Value) -> Value:
         if isinstance(value.constant, str):
@@ -439,8 +455,9 @@ class Scope:
         elif value.kind == "text":
             if value.column is None:
                 return self.parsed("duration", self.series(value))
-            code, advice = f"parse_durations({value.code})", _ADVICE["duration"]
-            columns.converted(self.table, value.column, code, "duration", advice, self.field)
+            table, advice = self.chosen_rows, _ADVICE["duration"]
+            code = f"parse_durations({checked_code(table, value.code, 'duration')})"
+            columns.converted(table, value.column, code, "duration", advice, self.field)
         elif self.is_clock(value):
             return Value(f"since_midnight({self.series(value).code})", "duration", span=value.span)
         elif value.kind in ("duration", "unknown"):
@@ -542,7 +559,7 @@ class Scope:
         )
 
     def _column_to(self, kind: Kind, value: Value, name: str, *, is_check: bool) -> Value:
-        table = replace(self.table, column_codes={name: value.code})  # which may have a guard
+        table = replace(self.chosen_rows, column_codes={name: value.code})  # it may have a guard
         code, has_zone = value.code, False
         if table.frame is None:
             return Value(

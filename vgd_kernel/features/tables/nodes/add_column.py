@@ -11,11 +11,12 @@ from vgd_kernel.features.tables.formulas.parser import COLUMNS_HELP, parse
 from vgd_kernel.features.tables.formulas.values import Scope, Value, constant
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.features.tables.steps.code_tree import calls_in
-from vgd_kernel.features.tables.steps.columns import cells, read_number
+from vgd_kernel.features.tables.steps.columns import read_number
 from vgd_kernel.features.tables.steps.reads import Reads
 from vgd_kernel.features.tables.steps.row_relations import RowRelation, SameRows
 from vgd_kernel.features.tables.steps.step import TableStep, step_spec
 from vgd_kernel.features.tables.steps.table import Table, literal
+from vgd_kernel.features.tables.steps.warned_cells import cells
 from vgd_kernel.model import Label, Phrase, Rows, text_field
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint

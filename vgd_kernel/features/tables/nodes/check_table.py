@@ -115,7 +115,7 @@ class Check(Item):
             value2=self.max,
             values=self.values,
         )
-        quiet = Table(table.name, table.frame)  # bad cells fail: no warning
+        quiet = Table(table.name, table.frame, strays="warn")  # bad cells fail: no warning
         try:
             claim = rule.write(quiet, field)
         except FieldError as error:

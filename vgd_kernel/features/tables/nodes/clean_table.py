@@ -11,6 +11,7 @@ from vgd_kernel.features.tables.formulas.functions import call
 from vgd_kernel.features.tables.formulas.values import Scope, Value, constant
 from vgd_kernel.features.tables.pandas_helpers import functions
 from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.features.tables.refusal import RefusalError, Remedy, refused_rows
 from vgd_kernel.features.tables.steps.columns import (
     converted,
     declared_order,
@@ -28,7 +29,8 @@ from vgd_kernel.features.tables.steps.columns import (
 from vgd_kernel.features.tables.steps.reads import Reads
 from vgd_kernel.features.tables.steps.row_relations import ChosenRows, RowRelation
 from vgd_kernel.features.tables.steps.step import ColumnNames, TableStep, step_spec
-from vgd_kernel.features.tables.steps.table import Table, literal, quoted
+from vgd_kernel.features.tables.steps.table import Table, literal
+from vgd_kernel.features.tables.steps.warned_cells import cells
 from vgd_kernel.model import Phrase, Rows
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
@@ -90,6 +92,12 @@ class Cleaning(Item):
         alias="keepWords",
         title="Keep words",
         description="Leave a column of numbers and words as text.",
+    )
+    mixed_units: bool = Field(
+        default=False,
+        alias="mixedUnits",
+        title="Allow mixed units",
+        description="Convert a column with several currencies, which its numbers no longer show.",
     )
 
     def write(self, table: Table, field: str) -> str:
@@ -192,10 +200,10 @@ class Cleaning(Item):
             case "text":
                 return texts(table, name) + ('.astype("string")' if table.frame is None else "")
             case "duration":
-                scope = Scope(table, f"{field}.columns")
+                scope = Scope(replace(table, strays="convert"), f"{field}.columns")
                 return scope.to("duration", scope.column(name, None)).code
             case "number":
-                return self._number(table, name, f"{field}.decimal")
+                return self._number(replace(table, strays="convert"), name, field)
             case "replace":
                 return self._replaced(table, name, field)
         value = _cell(table, name, self.value, f"{field}.value")
@@ -247,12 +255,14 @@ class Cleaning(Item):
 
     def _number(self, table: Table, name: str, field: str) -> str:
         if table.kind(name) != "text" and table.frame is not None:
-            return numbers(table, name, field)
-        code = f"number_text({texts(table, name)}, {literal(self.decimal)})"
+            return numbers(table, name, f"{field}.decimal")
+        code = texts(table, name) if self.mixed_units else _in_one_unit(table, name, field)
+        code = f"number_text({code}, {literal(self.decimal)})"
         warn_of_rounding(table, code, name)
-        _warn_of_units(table, name)
         advice = "Choose the number format, or choose another column."
-        return converted(table, name, f"parse_numbers({code})", "number", advice, field)
+        return converted(
+            table, name, f"parse_numbers({code})", "number", advice, f"{field}.decimal"
+        )
 
 
 _RULE = (
@@ -291,7 +301,8 @@ class CleanTable(TableStep):
     `rule.drop_incomplete_rows()` is pandas' `dropna`. Type `rule.` and press Tab for the others.
 
     **Input**: a table in `payload`. **Output**: the message with the cleaned table. Text that
-    cannot be parsed as a number becomes a missing value, and a warning gives the row.
+    cannot be parsed as a number becomes a missing value, and a warning gives the row. Several
+    currencies in one column are an error, unless you turn on **Allow mixed units**.
     """
 
     spec = step_spec(
@@ -318,6 +329,7 @@ class CleanTable(TableStep):
             "rules.value": hint(widget="replacements", when={"action": ["fill", "replace"]}),
             "rules.to": hint(widget="hidden", when={"action": ["replace"]}),
             "rules.more": hint(widget="hidden", when={"action": ["replace"]}),
+            "rules.mixedUnits": hint(when={"action": ["number"]}),
             "rules.decimal": hint(
                 labels={".": "1,234.5", ",": "1.234,5"}, when={"action": ["number"]}
             ),
@@ -346,12 +358,11 @@ class CleanTable(TableStep):
             if rule.needs_numbers():
                 field = f"rules.{at}.columns"
                 names = [n for n in stray_word_columns(table.frame) if n in (rule.columns or [n])]
-                yield table.assign({name: numbers(table, name, field) for name in names})
-                if names and rule.action in ("fill", "down", "up"):
-                    table.warn(
-                        f"Filling converts {quoted(names)} to numbers and overwrites the words. To "
-                        'prevent that, turn on "Keep words" (keepWords).'
-                    )
+                lenient = replace(table, strays="warn", warnings=[])
+                code = table.assign({name: numbers(lenient, name, field) for name in names})
+                advice = 'To keep the words, turn on "Keep words" (keepWords).'
+                table.warn(*(f"{warning} {advice}" for warning in lenient.warnings))
+                yield code
             dtypes = {} if table.frame is None else table.frame.dtypes.to_dict()
             yield rule.write(table, f"rules.{at}")
             yield _with_orders(table, rule, dtypes)
@@ -427,13 +438,18 @@ def _masked(table: Table, name: str, pairs: Sequence[_Pair]) -> str:
     return original + "".join(masks)
 
 
-def _warn_of_units(table: Table, name: str) -> None:
-    table.warn_if(
-        f"number_units({texts(table, name)})",
-        f'Column "{name}" has several currencies or units, which its numbers no longer tell '
-        'apart. Extract them first with "dates and text".',
-        is_of_variety=True,
-    )
+def _in_one_unit(table: Table, name: str, field: str) -> str:
+    """Return the code of a column's strings, unless its numbers have several units."""
+    frame, field = table.frame, f"{field}.mixedUnits"
+    if frame is not None and (mask := functions()["mixed_unit_cells"](frame[name])).any():
+        raise RefusalError(
+            f'Column "{name}" mixes currencies or units, which its numbers would no longer show: '
+            f'{cells(frame[name], mask)}. Extract the unit first with "dates and text".',
+            Remedy("Drop the units", "mixed_units=True", {field: True}),
+            field=field,
+            rows=refused_rows(frame, name, mask),
+        )
+    return f"expect_one_unit({texts(table, name)})"
 
 
 def _with_orders(table: Table, rule: Cleaning, dtypes: dict[Any, Any]) -> str:

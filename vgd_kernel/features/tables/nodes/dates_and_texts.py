@@ -3,6 +3,7 @@
 import re
 from collections import Counter
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Literal, get_args
 
 from pydantic import Field
@@ -411,7 +412,7 @@ def read_dates(table: Table, name: str, order: Order, format: str) -> str:
             warning = TWO_DIGIT_YEARS.format(f'"{name}"')
             table.warn_if(f"{code}.dt.year.isin({list(DOUBTFUL_YEARS)})", warning)
     advice = "Choose the date format, or choose another column."
-    return parsed_dates(table, name, code, advice, "order")
+    return parsed_dates(replace(table, strays="convert"), name, code, advice, "order")
 
 
 def _unread(table: Table, source: str, format: str) -> int:

@@ -35,6 +35,7 @@ from vgd_kernel.features.tables.formats.options import (
 from vgd_kernel.features.tables.preview import PREVIEW_ROWS, Arrival, Decision, Preview
 from vgd_kernel.features.tables.steps.current_submission import submission_of
 from vgd_kernel.features.tables.steps.file_rows import FileRead, file_stamps, note_file_read
+from vgd_kernel.features.tables.steps.gap_notes import MERGED, note_output
 from vgd_kernel.features.tables.steps.handover import convert_payload, unseal_payload
 from vgd_kernel.features.tables.steps.planning import scan_or_read
 from vgd_kernel.features.tables.steps.sources import read_at_start
@@ -69,6 +70,7 @@ _WITH_SHEETS = {"format": ["", "excel", "sqlite", "json"]}
 _PROGRESS_S = 0.5
 _REUSED_FIELDS = (
     "frame", "notes", "warnings", "files", "lines", "parts", "sheet_choice", "assumed_encoding",
+    "repeats",
 )  # fmt: skip
 _SEPARATOR_KEYS = {"\t": "tab", " ": "space"}
 
@@ -103,10 +105,11 @@ class ReadTable(TableFileNode):
 
     Empty settings are detected, and shown in the form. Titles above the table and totals and notes
     below it are skipped. Codes such as `01067` stay text. A column that could be read in two ways
-    (`03/04/2024`, `1,234`, `12E3`) stays text, and a warning asks you to choose. So does a column
-    with text among its numbers or dates; set its type to read such cells as empty. Times with a UTC
-    offset keep their local time. The **column types** `decimal(12,2)` and `day` give exact decimals
-    and dates without a time.
+    (`03/04/2024`, `1,234`, `12E3`) stays text. So does a column with text or formula errors among
+    its numbers or dates. A later step fails if it calculates with such a cell. If a column's type
+    is set, a cell that does not fit fails the read, unless **On invalid cell or row** accepts it.
+    Times with a UTC offset keep their local time. The **column types** `decimal(12,2)` and `day`
+    give exact decimals and dates without a time.
 
     If a file uses `NA` or `NULL` for missing numbers, they are empty cells in its text columns too.
     A column keeps that text if it is quoted, if it is among codes such as `US`, or if a later step
@@ -122,7 +125,8 @@ class ReadTable(TableFileNode):
       **Footer rows**, it stays.
     - A file that is not Unicode is read as Windows-1252, unless you set **Encoding**, such as
       `cp1250`, `cp1251` or `cp932`.
-    - A cell that is merged across rows fills each of them.
+    - A cell that is merged across rows fills each of them. A sum of such numbers fails, unless you
+      list their column under **Merged numbers to count once**, or set its type.
     - A CSV file with only a header has no types, unless you set them.
     - A row that is wider than the header is an invalid row.
     - If JSON has several lists of objects, name one in **Sheet or table**.
@@ -175,6 +179,9 @@ class ReadTable(TableFileNode):
             "headerRow": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout", half=True),
             "headerRows": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout", half=True),
             "footerRows": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout"),
+            "mergedOnce": hint(
+                widget="columns", table="result", when=_IN_WORKBOOK, section="Layout"
+            ),
             "quoted": hint(when=AS_TEXT, section="Layout"),
             "onMisfit": hint(labels=_ON_MISFIT, section="Running"),
             "atStart": hint(section="Running"),
@@ -262,7 +269,7 @@ class ReadTable(TableFileNode):
     )
     quoted: bool = Field(default=True, title="Cells may be quoted")
     on_misfit: Literal["warn", "fail"] = Field(
-        default="warn", alias="onMisfit", title="On invalid cell or row"
+        default="fail", alias="onMisfit", title="On invalid cell or row"
     )
     at_start: bool = Field(
         default=True,
@@ -281,6 +288,12 @@ class ReadTable(TableFileNode):
         alias="naValues",
         title="Missing value markers",
         description="These values, such as NA or -999, become empty cells in every column.",
+    )
+    merged_once: Annotated[list[Text], BeforeValidator(_as_list)] = Field(
+        default=[],
+        alias="mergedOnce",
+        title="Merged numbers to count once",
+        description="In these columns, a number that is merged across rows fills only the first.",
     )
     headers: dict[str, Text] = Field(default={}, title="Headers", description="For an HTTP URL.")
     token_header: Text = text_field(
@@ -389,6 +402,7 @@ def options_of(node: ReadTable) -> Options:
         na_values=tuple(marker.strip() for marker in node.na_values if marker.strip()),
         keeps_types=node.keep_types,
         is_strict=node.on_misfit == "fail",
+        merged_once=tuple(node.merged_once),
         joins_columns=node.join_columns,
         file_column=node.file_column.strip(),
         storage=node.storage(),
@@ -595,6 +609,8 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
             )
         _report_reading(ctx, reading, began_s)
         note_jumps(ctx.id, msg, jumps_in(reading.lines))
+        repeats = reading.repeats.items()
+        note_output(ctx, msg, {(MERGED, name): {name: (1, rows)} for name, rows in repeats})
         note_file_read(ctx.id, msg, file_read._replace(parts=reading.parts))
         msg["payload"] = reading.frame
         await convert_payload(msg, keeps_arrow=platform(ctx).may_defer)

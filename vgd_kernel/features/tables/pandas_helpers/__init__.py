@@ -25,6 +25,7 @@ _MODULES = (
     "strings",
     "summaries",
     "times",
+    "unreadable",
     "windows",
 )
 _FORMULA_MODULES = (

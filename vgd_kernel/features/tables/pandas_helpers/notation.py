@@ -27,6 +27,31 @@ BARE_STEPS = (
 )
 """Replacements that remove the unit and put a plain minus in front."""
 
+MONTH_NAME = r"(?i:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[A-Za-z]{0,6}\.?"
+DATE_TEXT = (
+    r"(?:\d\d?[-./]\d\d?[-./]\d{4}|[0-3]\d[-.][01]\d[-.]\d\d|\d{1,4}/\d\d?/\d\d?)\b.*"
+    r"|[01]?\d[-/][12]\d{3}|[01]\d/\d\d"
+    rf"|(?:\d\d?[-./ ]{{0,2}})?{MONTH_NAME}[-/ ]?(?:\d\d?,? )?(?:\d\d){{1,2}}\b.*"
+)
+"""Dates and months in other notations than ISO, such as 01/02/24, 11/2027 or 30-NOV-2027."""
+
+NULL_MARKERS = frozenset({"na", "nan", "nat", "null", "none", "\\n", "<na>", "-", "–", "—", "."})
+"""Common markers for a missing value among numbers and dates."""
+
+NO_VALUE = NULL_MARKERS | {
+    "", "n/a", "n.a.", "k.a.", "?", "..", "...", "--", "#n/a", "#nv", "missing",
+}  # fmt: skip
+"""Nothing is lost if one of these becomes an empty cell."""
+
+UNCALCULATED = "#UNCALCULATED!"
+"""The cell of a workbook's formula that has no stored result."""
+
+FORMULA_ERRORS = frozenset({
+    "#div/0!", "#value!", "#wert!", "#ref!", "#num!", "#name?", UNCALCULATED.lower(),
+})  # fmt: skip
+ERROR_MARKERS = (NO_VALUE - NULL_MARKERS - {""}) | FORMULA_ERRORS
+"""The markers that the reader reports."""
+
 
 def number_pattern(decimal: str) -> str:
     """Return the regular expression of a number without a unit, for a decimal separator."""
@@ -60,9 +85,11 @@ def number_text(texts: Any, decimal: str) -> Any:
 
 
 def number_units(texts: Any) -> Any:
-    """Return the currency or percent sign of each number that has one."""
-    units = texts.astype("string").str.replace(rf"[-+−–()\d.,{GROUPING}]", "", regex=True)
-    return units.where(units.str.fullmatch(f"(?:{UNIT})", na=False))
+    """Return the currency or percent sign of each number; "" if it has none and is not 0."""
+    texts = texts.astype("string")
+    units = texts.str.replace(rf"[-+−–()\d.,{GROUPING}]", "", regex=True)
+    has_digits = texts.str.contains("[1-9]") | (texts.str.contains("0") & texts.str.contains(UNIT))
+    return units.where(units.str.fullmatch(f"(?:{UNIT})?", na=False) & has_digits.fillna(False))
 
 
 def plain_numbers(values: Any) -> Any:

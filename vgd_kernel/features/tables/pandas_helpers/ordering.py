@@ -14,6 +14,7 @@ from vgd_kernel.features.tables.pandas_helpers.arithmetic import (
 from vgd_kernel.features.tables.pandas_helpers.gaps import parse_numbers
 from vgd_kernel.features.tables.pandas_helpers.notation import (
     CLOCK,
+    UNIT,
     is_clock_text,
     iso_dates,
     matching_share,
@@ -26,7 +27,11 @@ from vgd_kernel.features.tables.pandas_helpers.times import (
     plain_clocks,
 )
 
+DAY_AND_MONTH = r"^(\d\d?)[-/](\d\d?)[-/](\d{4})\b"
 NUMERAL = r"[-+]?(?:\d+\.?\d*|\.\d+|\d+,(?:\d{1,2}|\d{4,})|0,\d+)(?:[eE][-+]?\d+)?"
+AMOUNT = rf"[-+(]?(?:(?:{UNIT}) ?-?\d[\d.,' ]*|\d[\d.,' ]*(?:{UNIT})|[1-9]\d{{0,2}},\d{{3}})\)?"
+"""A number that `plain_numbers` leaves as it is, since the column's unit or notation is unclear."""
+
 WHITE_SPACE = "[\t-\r\x1c- \x85\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000]"
 """Python's ``\\s``, for which pandas would leave Arrow and match each string in Python."""
 
@@ -34,7 +39,7 @@ WHITE_SPACE = "[\t-\r\x1c- \x85\xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u
 def is_numeric_text(values: Any) -> bool:
     """Return whether at least half of the strings of a column are numbers."""
     cells = plain_numbers(values).dropna().astype("string").str.strip()
-    numerals = cells[cells.str.fullmatch(NUMERAL)]
+    numerals = cells[cells.str.fullmatch(f"(?:{NUMERAL}|{AMOUNT})")]
     are_codes = numerals.str.isalnum().all() and not numerals.str.isdigit().all()  # 12E3
     return len(numerals) > 0 and not are_codes and bool(len(numerals) * 2 >= (cells != "").sum())
 
@@ -56,12 +61,12 @@ def order_kind(values: Any, is_compared: bool = False) -> str:
         return "number"
     fixed_width = r"\d{4}-\d\d-\d\d"
     if not is_compared:
-        fixed_width += r"|\d\d:\d\d:\d\d"
+        fixed_width += r"|\d{4}/\d\d/\d\d|\d\d:\d\d:\d\d"
     if matching_share(values, fixed_width) == 1:
         return "text"  # which gives the same order
     if not is_compared and have_one_notation(values):
         return "text"
-    timestamp = rf"\d{{4}}-[01]?\d-[0-3]?\d(?:[ T]\d+:[-+:.\dZ]+| {CLOCK})?"
+    timestamp = rf"\d{{4}}[-/][01]?\d[-/][0-3]?\d(?:[ T]\d+:[-+:.\dZ]+| {CLOCK})?"
     if matching_share(iso_dates(values), timestamp) >= 0.5:
         return "date"
     return "duration" if is_clock_text(values) else "text"
@@ -166,6 +171,11 @@ def base_letters(words: Any) -> Any:
     return words.str.translate(str.maketrans(spelled))
 
 
+def lacks_day_order(values: Any) -> bool:
+    """Return whether strings are dates that sort with the month first, for want of evidence."""
+    return matching_share(values, f"{DAY_AND_MONTH}.*") >= 0.5 and order_kind(values) == "text"
+
+
 def text_rank(values: Any, ignore_case: bool = False, strays: int = 1) -> Any:
     """Return a sort key for strings: 9 before 10 before B7, and Äpfel before apple before Zebra.
 
@@ -181,6 +191,9 @@ def text_rank(values: Any, ignore_case: bool = False, strays: int = 1) -> Any:
         ranks = numbers.factorize(sort=True)[0]
         if has_codes(texts):  # 007 and 7 differ
             ranks = np.where(ranks < 0, -1, ranks * len(words) + words.factorize(sort=True)[0])
+    elif lacks_day_order(values):
+        dates = words.str.strip().str.replace(DAY_AND_MONTH, r"\3-\1-\2", regex=True)
+        ranks = parse_times(dates).factorize(sort=True)[0]
     else:
         ranks = dictionary_ranks(words, ignore_case)
     if strays and (is_stray := (ranks < 0) & words.str.strip().ne("").to_numpy(bool)).any():
@@ -315,9 +328,9 @@ __all__ = (
     "declared_rank",
     "expect_text",
     "has_codes",
-    "has_letter_codes",
     "is_numeric_text",
     "label_order",
+    "lacks_day_order",
     "may_be_values",
     "order_kind",
     "ordered_labels",

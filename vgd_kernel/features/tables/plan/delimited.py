@@ -37,7 +37,7 @@ from vgd_kernel.features.tables.formats.delimited import (
     note_empty_strings,
 )
 from vgd_kernel.features.tables.formats.files import read_file
-from vgd_kernel.features.tables.formats.merged_numbers import merge_warnings
+from vgd_kernel.features.tables.formats.merged_numbers import merged_columns
 from vgd_kernel.features.tables.formats.missing_values import (
     has_quoted_marker,
     markers_of_text,
@@ -214,9 +214,9 @@ def scan_delimited(files: Sequence[File], options: Options, scratch: Path, work:
     whole = pl.concat(each.layout.scan(*(file.path for file in each.starts)) for each in checked)
     parts = [(each.excerpt, each.reading) for each in checked]
     readings = [each.reading for each in checked]
-    readings[0].warnings += merge_warnings(
-        readings, lambda name: (each.checks.spellings(name) for each in checked)
-    )
+    merged = merged_columns(readings, lambda name: (x.checks.spellings(name) for x in checked))
+    for name, pair in merged.items():
+        raise NotScannedError(f"{quoted(name)} has both {pair}.")
     rows = sum(each.rows for each in checked)
     checksums = {file: number for each in checked for file, number in each.checksums.items()}
     with files[0].path.open("rb") as first:

@@ -3,6 +3,7 @@
 - A step writes pandas code for a `table`, and `interpreter` runs it. `code_tree` parses that code,
   and `helper_source` copies the functions that it calls into an exported script.
 - `columns`, `integers`, `joins`, `summaries` and `text_order` generate code for several steps.
+- `unreadable` refuses the text cells that a calculation cannot read.
 - `sort_fields`, `summary_fields` and `type_fields` are parts of several forms.
 - `frames` makes a DataFrame of a payload. `handover` sends Arrow columns to table nodes, and Python
   objects to all others. `planning` leads to the lazy queries over large files.

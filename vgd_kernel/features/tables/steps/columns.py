@@ -1,8 +1,7 @@
 """Inspects column types, generates pandas code that converts them, and parses form values.
 
-One ``n/a`` turns a column of prices into text. A step that needs numbers converts the column,
-reports the invalid cells by row and column, and treats them as missing. A step warns only if it
-loses a value, merges distinct ones, or has to choose between two valid readings.
+One word turns a column of prices into text. A step that needs numbers converts the column, and
+fails at cells that it cannot read; see `unreadable`.
 """
 
 from __future__ import annotations
@@ -19,7 +18,6 @@ from zoneinfo import ZoneInfo
 from vgd_kernel.features.tables.pandas_helpers import functions
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.features.tables.steps.code_tree import columns_in
-from vgd_kernel.features.tables.steps.file_rows import row_name
 from vgd_kernel.features.tables.steps.interpreter import evaluate
 from vgd_kernel.features.tables.steps.table import (
     ColumnTypeError,
@@ -28,7 +26,13 @@ from vgd_kernel.features.tables.steps.table import (
     literal,
     quoted,
 )
-from vgd_kernel.features.tables.steps.warned_cells import WarnedCells, note_cells
+from vgd_kernel.features.tables.steps.unreadable import (
+    checked_code,
+    refusal,
+    require_values,
+    warn_of_unclear_separator,
+)
+from vgd_kernel.features.tables.steps.warned_cells import cells
 from vgd_kernel.model.errors import BadRows
 from vgd_kernel.toolkit.units.times import zone_name
 
@@ -36,7 +40,6 @@ if TYPE_CHECKING:
     import pandas as pd
 
 _BAD_ROWS = 20
-_NAMED_CELLS = 3
 _NUMBER = re.compile(r"[-+]?(\d+\.?\d*|\.\d+|\d+,(\d{1,2}|\d{4,})|0,\d+)([eE][-+]?\d+)?", re.ASCII)
 """Accepts a decimal comma only where it cannot be a thousands separator."""
 
@@ -60,7 +63,7 @@ def numbers(table: Table, name: str, field: str, *, is_check: bool = False) -> s
             are lost.
 
     Raises:
-        FieldError: It holds dates, or mostly other texts.
+        FieldError: It holds dates, or text that cannot be read.
     """
     code, kind = table.column(name), table.kind(name)
     if table.frame is None or table.frame[name].dtype.kind in "iufbm":
@@ -75,8 +78,7 @@ def numbers(table: Table, name: str, field: str, *, is_check: bool = False) -> s
     if is_category(table, name):
         code += '.astype("object")'
     if kind == "text":
-        code = f"plain_numbers({code})"
-        warn_of_unclear_separator(table, name, table.frame[name])
+        code = f"plain_numbers({checked_code(table, code, 'number')})"
         if is_check:
             warn_of_equal_numbers(table, name)
         else:
@@ -115,12 +117,17 @@ def warn_of_rounding(table: Table, code: str, name: str | None = None) -> None:
 
 
 def warn_of_equal_numbers(table: Table, *names: str) -> None:
-    """Warn if comparing text columns as numbers makes strings such as 1.1 and 1.10 equal."""
+    """Warn if comparing text columns as numbers merges 1.1 and 1.10, or misorders 11.2024."""
     import pandas as pd
 
     if table.frame is None:
         return
     helpers = functions()
+    if helpers["matching_share"](table.frame[names[0]], r"(?:0?[1-9]|1[0-2])\.(?:19|20)\d\d") == 1:
+        table.warn(
+            f'Column "{names[0]}" is taken as numbers, but may hold months. Set its type to date '
+            'or number in "read table".'
+        )
     distinct = (table.frame[name].astype("string").dropna().drop_duplicates() for name in names)
     cells = pd.concat(map(helpers["plain_numbers"], distinct)).str.strip()
     # A plus sign and leading zeros are removed, so that only trailing zeros make a difference.
@@ -150,22 +157,6 @@ def finer_unit(table: Table, name: str) -> str:
     """Return code that casts coarse durations to microseconds, so that they can hold fractions."""
     dtype = "" if table.frame is None else table.frame[name].dtype.name
     return '.astype("timedelta64[us]")' if dtype in ("timedelta64[s]", "timedelta64[ms]") else ""
-
-
-def warn_of_unclear_separator(table: Table, name: str, column: pd.Series[Any]) -> None:
-    """Warn if a cell such as 1.200 could mean 1.2 or 1200, which the other rows decide."""
-    helpers, texts = functions(), column.astype("string").dropna().drop_duplicates()
-    is_unclear = texts.str.fullmatch(r"[^\d.,]*[1-9]\d{0,2}[.,]\d{3}(?:[^\d.,]\D*)?")
-    if not is_unclear.any():
-        return
-    values = helpers["parse_numbers"](helpers["plain_numbers"](texts))
-    is_read = (is_unclear & values.notna()).to_numpy(bool)
-    if is_read.any():
-        text, value = min(zip(texts[is_read], values[is_read], strict=True))
-        table.warn(
-            f'Column "{name}" is text, and "{text}" was read as {value:.15g}, but its separator '
-            'may mark decimals or thousands. Set the column type to number in "read table".'
-        )
 
 
 def declared_order(dtype: Any) -> tuple[Any, ...]:
@@ -322,7 +313,8 @@ def dates(table: Table, name: str, field: str) -> str:
     advice = 'Choose another column, or parse this one as dates with "dates and text".'
     if kind in ("number", "boolean", "duration", "other"):
         raise _type_error(table, name, "dates", advice, field)
-    code = f"iso_dates({texts(table, name)})" if kind == "text" else code
+    if kind == "text":
+        code = f"iso_dates({checked_code(table, texts(table, name), 'date')})"
     return parsed_dates(table, name, f"parse_times({code})", advice, field)
 
 
@@ -372,65 +364,33 @@ def is_free_text(table: Table, name: str) -> bool:
     return not getattr(table.frame[name].dtype, "ordered", False)
 
 
-def comparable(table: Table, name: str, field: str, template: str = "comparable_text({})") -> str:
-    """Return the code of a column in the type that sorts naturally: 9 before 10."""
+def comparable(table: Table, name: str, field: str) -> str:
+    """Return the code of a column in a type with the right minimum and maximum: 9 before 10.
+
+    Raises:
+        RefusalError: It holds numbers or dates, some of which cannot be read.
+    """
     if not is_free_text(table, name):
         return table.column(name)
     assert table.frame is not None, "it holds text"
+    column, helpers = table.frame[name], functions()
+    kind = helpers["intended_kind"](column) if helpers["may_have_digits"](column) else "text"
+    require_values(table, name, field, kind)
+    warn_of_text_order(table, name, kind)
+    return f"comparable_text({checked_code(table, table.column(name))})"
+
+
+def warn_of_text_order(table: Table, name: str, kind: str) -> None:
+    """Warn if the order of a text column of some kind has two valid readings."""
+    assert table.frame is not None, "it holds text"
     column = table.frame[name]
-    if not functions()["may_have_digits"](column):
-        return template.format(table.column(name))
-    kind = functions()["order_kind"](column)
-    if kind in ("date", "duration"):
-        time_values(table, name, kind, field)  # reports invalid cells
-    elif kind == "number" and functions()["has_letter_codes"](column):
-        warn_of_unclear_separator(table, name, column)
-    elif kind == "number":
-        has_codes = functions()["has_codes"](column)
-        numbers(table, name, field, is_check=has_codes)  # reports invalid cells
+    if kind == "number":
+        warn_of_unclear_separator(table, name)
+        if not functions()["has_codes"](column):
+            warn_of_rounding(table, f"plain_numbers({table.column(name)})", name)
         warn_of_equal_numbers(table, name)
-    else:
-        table.warn(*day_order_warnings(name, column))
-    return template.format(table.column(name))
-
-
-def day_order_warnings(name: str, column: pd.Series[Any]) -> list[str]:
-    """Return a warning if dates such as 01/02/2024 stay text, since either part may be the day."""
-    are_dates = functions()["matching_share"](column, r"\d\d?[-/]\d\d?[-/]\d{4}\b.*") >= 0.5
-    if not are_dates or functions()["order_kind"](column) != "text":
-        return []
-    return [
-        f'Column "{name}" is ordered as text, because its dates do not show which part is the '
-        'day. Convert it with "dates and text".'
-    ]
-
-
-_MONTH = r"(?i:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[A-Za-z]{0,6}\.?"
-DATE_TEXT = (
-    r"(?:\d\d?[-./]\d\d?[-./]\d{4}|[0-3]\d[-.][01]\d[-.]\d\d|\d{1,4}/\d\d?/\d\d?)\b.*"
-    r"|[01]?\d[-/][12]\d{3}|[01]\d/\d\d"
-    rf"|(?:\d\d?[-./ ]{{0,2}})?{_MONTH}[-/ ]?(?:\d\d?,? )?(?:\d\d){{1,2}}\b.*"
-)
-"""Dates and months in other notations than ISO, such as 01/02/24, 11/2027 or 30-NOV-2027."""
-
-
-def unclear_date(*, is_compared: bool) -> str:
-    """Return a regular expression for the dates that give wrong results when treated as text.
-
-    ISO timestamps sort correctly. They are included only if the text ``is_compared``, because they
-    do not equal the date of their own day.
-    """
-    iso_time = r"|\d{4}-\d\d-\d\d[ T]\d.*" if is_compared else ""
-    return f"(?:{DATE_TEXT}{iso_time})"
-
-
-def has_mixed_codes(table: Table, name: str) -> bool:
-    """Return whether a text column has mostly numbers, and also codes such as 14a."""
-    if table.frame is None or not is_free_text(table, name):
-        return False
-    column = table.frame[name]
-    is_numeric = functions()["order_kind"](column) == "number"
-    return is_numeric and bool(functions()["has_letter_codes"](column))
+    elif kind == "duration" and (caveat := minutes_caveat(column)):
+        table.warn(f'Column "{name}" {caveat}.')
 
 
 def looks_like_numbers(table: Table, name: str) -> bool:
@@ -451,21 +411,24 @@ def is_category(table: Table, name: str) -> bool:
 
 
 def converted(table: Table, name: str, code: str, noun: str, advice: str, field: str) -> str:
-    """Return the code of a conversion, with a warning about the cells that it leaves missing.
+    """Return the code of a conversion, after checking the cells that it leaves missing.
 
     Raises:
-        FieldError: More than half of the nonempty cells cannot be converted.
+        FieldError: Some cannot be read; or, if `Table.strays` accepts that, most of them.
     """
     if table.frame is None:
         return code
-    column = table.frame[name]
-    is_read = evaluate(code, {table.name: table.frame}).notna().to_numpy()
-    is_lost = column.notna().to_numpy() & ~is_read
-    # A blank string was empty before, so it does not count as lost.
-    is_lost[is_lost] = (column[is_lost].astype("string").str.strip() != "").to_numpy(bool)
-    lost = int(is_lost.sum())
-    places = cells(column, is_lost, is_second=table.is_second)
-    if lost > is_read.sum():
+    column, parsed = table.frame[name], evaluate(code, {table.name: table.frame})
+    is_lost = functions()["lost_cells"](column, parsed)
+    if table.kind(name) == "text" and table.strays != "convert":
+        require_values(table, name, field, noun, parsed)
+    elif table.strays == "refuse" and is_lost.any():
+        raise refusal(table, name, field, noun, is_lost)
+    lost = 0 if table.strays == "refuse" else int(is_lost.sum())
+    if lost and table.strays == "ignore" and functions()["may_have_digits"](column):
+        lost = 0  # 14a is not 14, but a column of names was chosen by mistake
+    places = cells(column, is_lost, is_second=table.is_second) if lost else ""
+    if lost > parsed.count():
         error = ColumnTypeError(
             f'Column "{name}" contains {places} instead of {noun}s. {advice}',
             field=field,
@@ -491,23 +454,6 @@ def minutes_caveat(texts: pd.Series[Any]) -> str:
         "has values such as 4:30, which count as hours and minutes. For minutes and seconds, read "
         'it as text, and use duration(concat("0:", …)) on them'
     )
-
-
-def cells(column: pd.Series[Any], mask: Any, *, is_second: bool = False) -> str:
-    """Return ``"n/a" in row 3`` for the first cells in a boolean mask.
-
-    Steps keep the index, so rows have the numbers that they had when the table was read.
-    """
-    places = mask.nonzero()[0]
-    named = []
-    for place in places[:_NAMED_CELLS]:
-        row = column.index[place] if column.index.dtype.kind in "iu" else place
-        named.append(f'"{str(column.iloc[place])[:40]}" in {row_name(row, is_second=is_second)}')
-    rest = len(places) - _NAMED_CELLS
-    text = ", ".join(named) + (f" and {rest:,} more" if rest > 0 else "")
-    if named:
-        note_cells(WarnedCells(text, [str(column.name)], column.index, places, is_second))
-    return text
 
 
 def _type_error(table: Table, name: str, expected: str, advice: str, field: str) -> FieldError:
@@ -589,7 +535,7 @@ def read_boolean(text: str) -> bool | None:
 
 def time_values(table: Table, name: str, kind: str, field: str) -> str:
     """Return the code of a text column as dates or durations; see `converted`."""
-    code = f'time_values({table.column(name)}, "{kind}")'
+    code = f'time_values({checked_code(table, table.column(name), kind)}, "{kind}")'
     return converted(table, name, code, kind, "Correct these cells, or filter them out.", field)
 
 

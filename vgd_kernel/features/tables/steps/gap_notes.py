@@ -25,6 +25,10 @@ Gaps = dict[Join, Columns]
 NEW_JOIN: Join = ("", "")
 """A placeholder for the join that has just run, which does not know its own ID; see `named`."""
 
+MERGED = "/merged"
+"""Takes the place of a join's ID for a workbook's column with merged numbers, whose name is the
+label. The bitmaps then mark the rows that repeat the number above them."""
+
 _MAX_MESSAGES = 256
 _notes: dict[str, dict[str, Sequence[Gaps]]] = {}
 """By message ID and node ID."""

@@ -1,9 +1,10 @@
 """A restricted interpreter for the pandas expressions that table steps generate.
 
-A flow runs the same code that ``flow.to_python()`` prints, except for five helpers that
-`_callables` replaces: ``integer_math``, ``expect_filled``, ``expect_format``, ``expect_negatable``
-and ``expect_text``. In a script, they raise an error for data that the exported code would get
-wrong. A run skips them, because the step checks each table while it writes its code.
+A flow runs the same code that ``flow.to_python()`` prints, except for the helpers that
+`_callables` replaces: ``integer_math``, ``expect_filled``, ``expect_format``, ``expect_negatable``,
+``expect_one_unit``, ``expect_text`` and ``expect_values``. In a script, they raise an error for
+data that the exported code would get wrong. A run skips them, because the step checks each table
+while it writes its code.
 
 User input appears in the code only as literals. Even so, it is not passed to ``eval``: the
 interpreter supports only calls, operators and the attributes listed here, none of which reaches a
@@ -111,6 +112,8 @@ def _callables() -> dict[str, Any]:
         "expect_filled": lambda values, is_required: values,
         "expect_format": lambda texts, format, unread: texts,
         "expect_negatable": lambda values: values,
+        "expect_one_unit": lambda texts: texts,
+        "expect_values": lambda values, kind="", where=True: values,
         "expect_text": lambda values, numeric: values,
     }
     return {**_BUILTINS, **helpers, **unguarded}

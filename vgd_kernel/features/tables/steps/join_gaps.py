@@ -5,6 +5,8 @@ empty because their row has no match. Each later step's generated code is analyz
 record, so steps need to declare nothing. Gaps in a column of one table are normal: a customer
 without orders has no amounts. Only a sum of values that are calculated from both tables fails.
 
+The rows that repeat a workbook's merged number are tracked likewise, to refuse sums of them.
+
 The record travels outside the table and the message; see `gap_notes`. Without one, nothing is done.
 
 A polars query repeats its steps with pandas if a sum may be affected.
@@ -30,7 +32,8 @@ from vgd_kernel.features.tables.steps.code_tree import (
     named_arguments,
     tree_of,
 )
-from vgd_kernel.features.tables.steps.gap_notes import NEW_JOIN, Columns, Gaps, Join
+from vgd_kernel.features.tables.steps.file_rows import row_name
+from vgd_kernel.features.tables.steps.gap_notes import MERGED, NEW_JOIN, Columns, Gaps, Join
 from vgd_kernel.features.tables.steps.interpreter import evaluate
 from vgd_kernel.features.tables.steps.line_observer import observing_lines
 from vgd_kernel.features.tables.steps.row_relations import (
@@ -90,13 +93,18 @@ class _Lines:
         """Track a line of code that turns the table in the variable ``name`` into ``after``."""
         self.check_sums(code, name, before)
         updated = {
-            join: _Cells(name, before, columns).after(tree_of(code), after)
+            join: (_Repeats if join[0] == MERGED else _Cells)(name, before, columns).after(
+                tree_of(code), after
+            )
             for join, columns in self.gaps.items()
         }
         self.gaps = {join: columns for join, columns in updated.items() if columns}
 
     def check_sums(self, code: str, name: str, frame: pd.DataFrame) -> None:
         for join, columns in self.gaps.items():
+            if join[0] == MERGED:
+                self.may_fail |= _Repeats(name, frame, columns).check_sums(code, join[1])
+                continue
             cells = _Cells(name, frame, columns)
             for values, keys in _sums(code, name):
                 if cells.sides(values) == BOTH:
@@ -231,6 +239,61 @@ class _Cells:
         causes = [self._causes(operand) for operand in _operands(node)]
         is_unmatched, is_empty_anyway = np.any(causes, axis=0)
         return is_unmatched, is_empty_anyway
+
+
+class _Repeats(_Cells):
+    """The rows that repeat a merged number, in a table and in the expressions over its columns."""
+
+    def sides(self, node: ast.expr) -> int:
+        return FIRST if self._sources(node) else 0
+
+    def _sources(self, node: ast.expr) -> list[str]:
+        """Return the marked columns whose numbers an expression repeats."""
+        match node:
+            case ast.Subscript(ast.Name(), ast.Constant(str(name))):
+                return [name] if name in self._columns else []
+            case ast.Compare():
+                return []
+        operands = _operands(node)
+        is_product = isinstance(getattr(node, "op", None), ast.Mult | ast.Div) or any(
+            isinstance(each, ast.Constant) and each.value in ("*", "/") for each in operands
+        )
+        if is_product and sum(bool(columns_in(ast.unparse(each))) for each in operands) > 1:
+            return []  # a merged price or rate applies to the quantity of each row
+        return [name for each in operands for name in self._sources(each)]
+
+    def _unmatched(self, node: ast.expr) -> Any:
+        index = self._frame.index
+        masks = [_unpacked(self._columns[name][1], index) for name in self._sources(node)]
+        values = pd.Series(self._value(node), index)
+        return np.any(masks, axis=0) & (values.notna() & ~values.isin([0])).to_numpy(bool)
+
+    def check_sums(self, code: str, column: str) -> bool:
+        """Refuse a line that adds up repeats of a workbook's column; return whether it might."""
+        operands = [values for values, _ in _sums(code, self._name)]
+        for call in calls_in(code, "over_window", "over_rows"):
+            arguments = {ast.unparse(each) for each in (*call.args, *call.keywords)}
+            operands += [call] if arguments & {"'running sum'", "apply=running_sums"} else []
+        operands = list(filter(self.sides, operands))
+        for values in operands:
+            if (mask := self._unmatched(values)).any():
+                raise _merged_refusal(column, self._frame, mask)
+        return bool(operands)
+
+
+def _merged_refusal(name: str, frame: pd.DataFrame, mask: Any) -> RefusalError:
+    rows = refused_rows(frame, name if name in frame else "", mask)
+    assert rows is not None, "a row is marked"
+    more = f" and {rows.count - 1:,} more" if rows.count > 1 else ""
+    once, types = {"mergedOnce": [name]}, {"types": [{"column": name, "type": "number"}]}
+    return RefusalError(
+        f'Column "{name}" has cells that are merged across rows, so a sum would count their '
+        f"numbers again in {row_name(rows.table.index[0])}{more}.",
+        Remedy("Count each number once", f"merged_once={literal([name])}", once, "read table"),
+        Remedy("Count it in every row", f"types={literal({name: 'number'})}", types, "read table"),
+        field="",
+        rows=rows,
+    )
 
 
 def _operands(node: ast.expr) -> list[ast.expr]:

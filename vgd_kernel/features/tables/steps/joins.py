@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Literal
 
 from vgd_kernel.features.tables.empty_lists import is_blank
@@ -347,6 +348,8 @@ def _check_types(left: Table, name: str, right: Table, other: str) -> None:
         return
     if kinds in ({"date"}, {"date", "text"}):  # the conversion reports invalid dates
         scopes = (Scope(left, "keys"), name), (Scope(right, "keys"), other)
+        for scope, _ in scopes:
+            scope.table = replace(scope.table, strays="warn")  # such a key matches nothing
         sides = [scope.to("date", scope.column(key, None)) for scope, key in scopes]
         if sides[0].has_zone != sides[1].has_zone and not any(side.has_no_time for side in sides):
             left.warn(zone_warning((name, other)))

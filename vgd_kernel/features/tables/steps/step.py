@@ -246,6 +246,8 @@ class TableStep(Node):
         table.conditions = first.conditions
         table.matches = first.matches
         table.dropped = first.dropped
+        if first.frame is not None:
+            table.input_columns = [*map(_name, first.frame.columns.tolist())]
         observer = observer_of(self)
         lines, expressions = [], []
         try:

@@ -88,6 +88,11 @@ class Table:
         column_codes: The code to use for some columns, such as one with a guard around it.
         matches: A join records its outcome here, on its first table.
         dropped: The counts of `count_dropped`, by reason.
+        strays: What a conversion does with text that is no value. With "warn" it counts as
+            empty, and with "ignore" silently, as in a test for equality. "convert" is like "warn"
+            for a step whose settings also decide unclear notations.
+        row_conditions: The code of those under which ``if`` needs the values.
+        input_columns: The columns of the step's input, if it may add temporary ones.
     """
 
     name: str
@@ -99,6 +104,9 @@ class Table:
     column_codes: Mapping[str, str] = field(default_factory=dict)
     matches: Matches = field(default_factory=Matches)
     dropped: dict[str, int] = field(default_factory=dict)
+    strays: Literal["refuse", "warn", "ignore", "convert"] = "refuse"
+    row_conditions: Sequence[str] = ()
+    input_columns: Sequence[str] | None = None
 
     def __str__(self) -> str:
         return self.name

@@ -10,8 +10,8 @@ from vgd_kernel.features.tables.formulas.calculated_columns import Formula
 from vgd_kernel.features.tables.pandas_helpers import functions
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.features.tables.steps.columns import (
-    comparable,
     is_free_text,
+    warn_of_text_order,
 )
 from vgd_kernel.features.tables.steps.table import Table, literal, one_or_list
 from vgd_kernel.model.form import Form, hint
@@ -26,11 +26,20 @@ def sort_key(
         FieldError: The column is not there.
     """
     table.need([name], field)
-    rank = _rank_helper(table, [name] if is_free_text(table, name) else [])
+    if table.frame is None or not is_free_text(table, name):
+        return table.column(name)
+    if functions()["may_have_digits"](column := table.frame[name]):
+        warn_of_text_order(table, name, functions()["order_kind"](column))
+        if functions()["lacks_day_order"](column):
+            table.warn(
+                f'Column "{name}" is sorted with the month first, but its dates do not show which '
+                'part is the day. Set date_order in "read table", or use "dates and text".'
+            )
+    rank = _rank_helper(table, [name])
     options = ", ignore_case=True" if ignores_case else ""
     if rank == "text_rank" and not ascends:
         options += ", strays=-1"  # so that words among numbers or dates still come last
-    return comparable(table, name, field, f"{rank}({{}}{options})")
+    return f"{rank}({table.column(name)}{options})"
 
 
 def _rank_helper(table: Table, names: Sequence[str]) -> str:

@@ -12,7 +12,7 @@ TYPE_LABELS = {
     "": "Auto-detect",
     "text": "Text",
     "number": "Number",
-    "integer": "Integer (warns of fractions)",
+    "integer": "Integer",
     "float": "Number, always a float",
     "decimal(18,2)": "Exact decimal: decimal(18,2)",
     "date": "Date",

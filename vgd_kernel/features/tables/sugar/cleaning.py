@@ -33,7 +33,7 @@ def _cleaning_rule(row: Fields) -> Rule:
         case "incomplete":
             return rule.drop_incomplete_rows(*columns, keep_words=keep_words)
         case "number":
-            return rule.to_number(*columns, decimal=row["decimal"])
+            return rule.to_number(*columns, decimal=row["decimal"], mixed_units=row["mixedUnits"])
         case "blank columns":
             return rule.drop_empty_columns()
         case action if action in _BY_GROUP:

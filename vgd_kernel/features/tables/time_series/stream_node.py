@@ -22,8 +22,9 @@ from pydantic import Field
 from vgd_kernel.features.tables.empty_lists import lacks_columns
 from vgd_kernel.features.tables.pandas_helpers import functions
 from vgd_kernel.features.tables.preview import FieldError
-from vgd_kernel.features.tables.steps.columns import warn_of_unclear_separator
+from vgd_kernel.features.tables.steps.columns import numbers
 from vgd_kernel.features.tables.steps.frames import to_frame
+from vgd_kernel.features.tables.steps.interpreter import evaluate
 from vgd_kernel.features.tables.steps.step import add_warnings
 from vgd_kernel.features.tables.steps.table import (
     MissingColumnError,
@@ -103,9 +104,9 @@ class SeriesTable:
             and kind_of(self._values) == "text"
             and functions()["is_numeric_text"](self._values)
         ):
-            warn_of_unclear_separator(table := Table("table", self.frame), column, self._values)
+            code = numbers(table := Table("table", self.frame), column, "column")
             self.warnings += table.warnings
-            self._values = functions()["parse_numbers"](functions()["plain_numbers"](self._values))
+            self._values = evaluate(code, {table.name: self.frame})
         if not self.column or kind_of(self._values) not in ("number", "unknown"):
             raise FieldError(
                 'Choose a numeric value column, or convert one with "clean table".', field="column"

@@ -29,7 +29,11 @@ from vgd_kernel.features.tables.plan.lowering.dtypes import (
     unsupported,
 )
 from vgd_kernel.features.tables.plan.lowering.methods import COLUMN_WISE, IN_BATCHES, ROW_WISE
-from vgd_kernel.features.tables.plan.lowering.ordering import holds_distinct_times, holds_words
+from vgd_kernel.features.tables.plan.lowering.ordering import (
+    holds_distinct_times,
+    holds_one_unit,
+    holds_words,
+)
 from vgd_kernel.features.tables.plan.lowering.query import (
     HIDDEN,
     Check,
@@ -249,7 +253,7 @@ class Translator:
                     raise NotLowered("It compares text with a time.")
                 for side in (left, right) if hasattr(self.value(right), "name") else (left,):
                     name = self.value(side).name
-                    self.checks.append(holds_words(name, is_compared=True))
+                    self.checks.append(holds_words(name, is_compared=True, needs_values=True))
                 self.is_row_wise = False
                 return compare(operator_of(symbol), self.term(left), self.term(right), value)
             case ast.Call(ast.Name("compare_clock"), [text, ast.Constant("==" | "!="), *_]):
@@ -289,11 +293,17 @@ class Translator:
             case ast.Call(ast.Name("integer_divisor"), [column]) if Term(value).dtype.kind == "i":
                 return self.term(column)
             case ast.Call(ast.Name("expect_text" | "as_listed_dates" as name), [column, *_]):
-                is_compared = name != "expect_text"
-                self.checks.append(
-                    holds_words(value.name, is_ordered=is_compared, is_compared=is_compared)
-                )
+                self.checks.append(holds_words(value.name, is_compared=name != "expect_text"))
                 self.is_row_wise = False
+                return self.term(column)
+            case ast.Call(ast.Name("expect_one_unit"), [column]):
+                units = self.parse(f"number_units({ast.unparse(column)})")
+                self.checks.append(holds_one_unit(units.exact))
+                return self.term(column)
+            case ast.Call(ast.Name("expect_values"), [column, *kind]):
+                # The translations of the other conversions and comparisons check the cells.
+                if kind and self.value(kind[0]) == "duration":
+                    raise NotLowered(_NEEDS_ALL)
                 return self.term(column)
             case ast.Call(
                 ast.Name("expect_format" | "expect_negatable" | "filled_if_needed"), [column, *_]

@@ -99,7 +99,7 @@ def lower_group(step: GroupRows, source: Query, *, result: pd.DataFrame) -> Quer
         return lambda table: table.group_by(keys).agg(values) if keys else table.select(values)
 
     compared = [each.column for each in aggregations.values() if each.function in ("min", "max")]
-    checks = [holds_words(name) for name in compared if is_text(probe[name])]
+    checks = [holds_words(name, needs_values=True) for name in compared if is_text(probe[name])]
     can_merge = len(merges) == len(parts)
     query = Query(
         grouped(parts),

@@ -6,8 +6,18 @@ import pandas as pd
 import polars as pl
 
 from vgd_kernel.features.tables.nodes.sort_rows import SortRows
-from vgd_kernel.features.tables.pandas_helpers.notation import CLOCK, UNIT
-from vgd_kernel.features.tables.pandas_helpers.ordering import are_distinct_times, order_kind
+from vgd_kernel.features.tables.pandas_helpers.notation import (
+    CLOCK,
+    DATE_TEXT,
+    FORMULA_ERRORS,
+    UNIT,
+)
+from vgd_kernel.features.tables.pandas_helpers.ordering import (
+    are_distinct_times,
+    lacks_day_order,
+    order_kind,
+)
+from vgd_kernel.features.tables.pandas_helpers.unreadable import are_mixed_units, unreadable_cells
 from vgd_kernel.features.tables.plan.lowering.dtypes import cells, is_text
 from vgd_kernel.features.tables.plan.lowering.methods import lowercase
 from vgd_kernel.features.tables.plan.lowering.query import (
@@ -18,7 +28,6 @@ from vgd_kernel.features.tables.plan.lowering.query import (
     Query,
     Transform,
 )
-from vgd_kernel.features.tables.steps.columns import day_order_warnings
 
 _RANK = f"{HIDDEN}rank of "
 _PACKED = f"{HIDDEN}packed keys"
@@ -32,32 +41,51 @@ def may_be_number(text: pl.Expr) -> pl.Expr:
     return text.str.contains(rf"^(?:[-+(−–\s\x1c-\x1f]|{UNIT})*\.?[0-9]")
 
 
-def holds_words(name: str, *, is_ordered: bool = True, is_compared: bool = False) -> Check:
-    """Return a check that pandas does not take a text column for numbers or times."""
+def holds_words(name: str, *, is_compared: bool = False, needs_values: bool = False) -> Check:
+    """Return a check that pandas does not take a text column for numbers or times.
+
+    With ``needs_values``, pandas must not refuse it either, as it does for a maximum or ``<``.
+    """
 
     def column(_: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
         return table.select(name)
 
     def measure(_: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
         is_filled = pl.col(name).str.contains(r"[^\s\x1c-\x1f]")
+        may_be_value = may_be_number(pl.col(name))
+        if needs_values:
+            may_be_value |= pl.col(name).str.contains(rf"^\s*(?:{DATE_TEXT})")
+        errors = [error.upper() for error in FORMULA_ERRORS]
         return table.select(
-            rows=may_be_number(pl.col(name)).sum(),
+            rows=may_be_value.sum(),
+            errors=pl.col(name).is_in(errors).sum() if needs_values else 0,
             clocks=pl.col(name).str.contains(rf"^\s*{CLOCK}\s*$").sum() if is_compared else 0,
             filled=is_filled.sum(),
         )
 
     def judge(evidence: Evidence) -> list[str]:
         may_be_values = 2 * evidence.counts["rows"] >= evidence.counts["filled"] > 0
-        if may_be_values or evidence.counts["clocks"]:
+        if may_be_values or evidence.counts["clocks"] or evidence.counts["errors"]:
             values = evidence.fetch(column)[name]
             kind = order_kind(values, is_compared)
             if kind != "text":
                 raise NotLowered(f'Column "{name}" holds {kind}s as text, which pandas converts.')
-            if is_ordered:
-                return day_order_warnings(name, values)
+            if lacks_day_order(values) or (needs_values and unreadable_cells(values)[1].any()):
+                raise NotLowered(f'Column "{name}" has text that cannot be read.')
         return []
 
     return Check(measure, judge)
+
+
+def holds_one_unit(units: pl.Expr) -> Check:
+    """Return a check that pandas does not refuse a column for its `number_units`."""
+
+    def judge(evidence: Evidence) -> list[str]:
+        if are_mixed_units(evidence.rows["unit"].to_pandas()):
+            raise NotLowered("It mixes currencies or units.")
+        return []
+
+    return Check(lambda _, table: table.select(unit=units).drop_nulls().unique(), judge)
 
 
 def holds_distinct_times(text: pl.Expr) -> Check:

@@ -18,7 +18,7 @@ from vgd_kernel.features.tables.nodes.join_tables import JoinTables
 from vgd_kernel.features.tables.pandas_helpers.strings import is_strings
 from vgd_kernel.features.tables.plan.lowering.dtypes import make_probe
 from vgd_kernel.features.tables.plan.lowering.query import NotLowered, Retype
-from vgd_kernel.features.tables.steps.code_tree import calls_in
+from vgd_kernel.features.tables.steps.code_tree import callee, calls_in, columns_in
 from vgd_kernel.features.tables.steps.step import TableStep
 from vgd_kernel.features.tables.steps.table import Table
 from vgd_kernel.model.errors import ExpressionError
@@ -98,8 +98,11 @@ def _compared_as_numbers(step: FilterRows, probe: pd.DataFrame) -> list[str]:
     for code in expressions:
         for call in calls_in(code, "compare_exactly", "is_among", "decimal_math"):
             match call.args[0]:
-                case ast.Call(ast.Name("plain_numbers"), [ast.Subscript(_, ast.Constant(name))]):
-                    compared.append(name)
+                case ast.Call(ast.Name("plain_numbers"), [cells]):
+                    if callee(cells) == "expect_values" and isinstance(cells, ast.Call):
+                        cells = cells.args[0]
+                    if isinstance(cells, ast.Subscript):
+                        compared += columns_in(ast.unparse(cells))
     return [name for name in texts if name in compared]
 
 

@@ -109,9 +109,16 @@ def _ordered(
 def _summary(translator: Translator, arguments: list[ast.expr], over: Over) -> pl.Expr:
     operand, function, *rest = arguments
     match operand:
-        case ast.Call(ast.Name("comparable_text"), [ast.Subscript(_, ast.Constant(str(name)))]):
-            translator.checks.append(holds_words(name))
-            operand = operand.args[0]
+        case ast.Call(
+            ast.Name("comparable_text"),
+            [
+                ast.Call(
+                    ast.Name("expect_values"), [ast.Subscript(_, ast.Constant(str(name))) as text]
+                )
+            ],
+        ):
+            translator.checks.append(holds_words(name, needs_values=True))
+            operand = text
     probe: dict[str, Any] = {}
 
     def column(code: ast.expr) -> str:
