@@ -56,8 +56,8 @@ class Predict(NodeWithCredentials):
     - **Probabilities** adds a column for each class, such as `prediction_spam`. For ONNX, these
       are the classifier's second output. An image classifier fills only its `top_k` best classes.
 
-    If the model rejects a word among a DataFrame's numbers, the node warns and retries with a
-    missing value. For scikit-learn, `null` and NaN are both missing values, and the columns that a
+    If the model rejects a DataFrame's numbers as text, the node converts them, and fails at a
+    word among them. For scikit-learn, `null` and NaN are both missing values, and the columns that a
     leading `ColumnTransformer` drops are not needed.
 
     Queued messages are predicted as one batch and keep their order. Version 0 follows

@@ -115,8 +115,8 @@ class AddColumn(TableStep):
     `2024-01-31`.
 
     **Input**: a table in `payload`. **Output**: the message with the updated table. Arithmetic on a
-    missing value gives a missing value. Text in a numeric column is treated as missing, and a
-    warning gives the row. Integers above 9.2e18 are rounded to 15 digits, with a warning.
+    missing value gives a missing value. Text in a numeric column fails the step, and the
+    error gives the row. Integers above 9.2e18 are rounded to 15 digits, with a warning.
     """
 
     spec = step_spec(

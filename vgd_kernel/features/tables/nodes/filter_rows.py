@@ -97,7 +97,7 @@ class FilterRows(TableStep):
     `like`, a backslash escapes the next character.
 
     **Input**: a table in `payload`. **Output**: the message with the remaining rows. Text in a
-    numeric column is treated as missing, and a warning gives the row.
+    numeric column fails `<` and `>`, and the error gives the row.
     """
 
     spec = step_spec(

@@ -59,7 +59,7 @@ class GroupRows(TableStep):
     names follow the earliest of their dates in that column.
 
     **Input**: a table in `payload`. **Output**: the message with one row per group, sorted by key.
-    Text in a numeric column is treated as missing, and a warning gives the row. Integer sums above
+    Text in a numeric column fails a calculation, and the error gives the row. Integer sums above
     9.2e18 are rounded to 15 digits, with a warning.
     """
 
