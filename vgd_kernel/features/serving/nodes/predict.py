@@ -57,8 +57,8 @@ class Predict(NodeWithCredentials):
       are the classifier's second output. An image classifier fills only its `top_k` best classes.
 
     If the model rejects a DataFrame's numbers as text, the node converts them, and fails at a
-    word among them. For scikit-learn, `null` and NaN are both missing values, and the columns that a
-    leading `ColumnTransformer` drops are not needed.
+    word among them. For scikit-learn, `null` and NaN are both missing values, and the columns that
+    a leading `ColumnTransformer` drops are not needed.
 
     Queued messages are predicted as one batch and keep their order. Version 0 follows
     `vgd model use` while the flow runs. A deployment records the versions that are active when it

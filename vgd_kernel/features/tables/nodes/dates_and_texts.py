@@ -95,7 +95,8 @@ class DatesAndTexts(TableStep):
     Use the *ISO year* with the week number.
 
     **Input**: a table in `payload`. **Output**: the message with the updated table. Text that
-    cannot be parsed as a date becomes a missing value, and a warning gives the row.
+    cannot be parsed as a date fails the step, except when it reads dates: then it becomes a missing
+    value, and a warning gives the row.
     """
 
     spec = step_spec(
