@@ -82,7 +82,7 @@ def test_a_script_finds_the_server_of_its_folder_and_gets_a_private_one_where_th
             script = run()
             assert script.stdout.splitlines() == [before, "running", "nightly.flow.json"], script
         assert standing.deployment("nightly")["state"] == "running"
-        assert [job["name"] for job in standing.jobs()] == ["nightly", "nightly"]
+        assert [job["name"] for job in standing.jobs()] == ["nightly"]
 
         # 3. it gets the same values from a deployment as from a run of its own
         tables = run(TABLES)
