@@ -39,6 +39,7 @@ SUBTOTALS = {
     "one row": f"{HEAD}North,a,3\nNorth Total,,3\nSouth,a,9\nSouth Total,,9\n",
     "blank lines": grouped("North Total,,3\n", "South Total,,9\n", "Grand Total,,12\n"),
     "pivot": f"{HEAD}North,a,1\n,b,2\nNorth Total,,3\nSouth,a,4\n,b,5\nSouth Total,,9\n",
+    "invoice": "item,units\na,4\nb,6\nSubtotal,10\nTax,2\nTotal,12\n",
     "quarters": "month,units\nJan,1\nFeb,2\nQ1 Total,3\nApr,4\nMay,5\nQ2 Total,9\n",
     "years": "year,units\n2023,1\n2023,2\n2023 Total,3\n2024,4\n2024,5\n2024 Total,9\n",
     "prices": "k,price,units\nN,5,1\nN,7,2\nN Total,6,3\nS,5,4\nS,7,5\nS Total,6,9\n",

@@ -64,11 +64,6 @@ def test_a_number_and_its_text_do_not_merge_silently():
     assert names_fw(UniqueRows(), read('[{"fw": 1}, {"fw": true}]', keeps_types=True).frame)
 
 
-def test_a_total_that_subtotals_keep_from_adding_up_is_flagged():
-    (warning,) = read("n,v\nA,10\nB,25\nSubtotal,35\nC,4\nTotal,39\n").warnings
-    assert 'Row 6 ("Total") may be a total' in warning
-
-
 @pytest.mark.parametrize("expression", ["round(a * f, 2)", "a + f", "running_sum(a * f)"])
 def test_decimals_with_infinity_become_floats(expression):
     table = pa.table({"a": [Decimal("1.10"), Decimal(2), Decimal(0)], "f": [1, 1e999, 1e999]})

@@ -20,7 +20,7 @@ def total_labels(cells: pd.DataFrame) -> pd.DataFrame:
     """Return the rows that are labeled as totals, by position, with what speaks for each.
 
     A row ``is_candidate`` if it is a total provided that it adds up. A complete row with the plain
-    label is none: in statistics, "Total" is a category.
+    label is none: in statistics, "Total" is a category, although "Subtotal" never is.
     """
     rows = pd.DataFrame({"label": pd.Series(index=cells.index, dtype="str"), "column": ""})
     for name in reversed(cells.columns):
@@ -40,7 +40,8 @@ def total_labels(cells: pd.DataFrame) -> pd.DataFrame:
     rows["has_gaps"] = ~is_complete.groupby(rows["label"]).transform("any").astype(bool)
     words = cells.loc[rows.index].apply(lambda column: column.str.contains(r"^\D+$"))
     is_named = rows["group_start"].notna() | words.sum(axis=1).le(1)
-    rows["is_candidate"] = rows["has_gaps"].where(rows["is_plain"], is_named)
+    is_apart = rows["has_gaps"] | rows["label"].str.contains("(?i)sub|zwischen")
+    rows["is_candidate"] = is_apart.where(rows["is_plain"], is_named)
     return rows
 
 
