@@ -48,7 +48,6 @@ OTHER_FIELDS = {
     ("read table", "file_column"), ("read table", "join_columns"), ("vector store", "prune"),
     ("read table", "keep_types"), ("write table", "partition_by"),
     ("write table", "keep_partitions"), ("write table", "key_columns"),
-    ("write table", "remove_partitions"),
     ("sandbox", "read"), ("sandbox", "write"), ("python environment", "files"),
     ("watch", "recursive"), ("websocket-client", "path"), ("websocket-listener", "path"),
     ("form", "url"), ("report", "url"), ("read api", "records"), ("read api", "cursor_path"),

@@ -46,6 +46,7 @@ PACKAGES = {
         "kube-apiserver kube-controller-manager kube-proxy kube-scheduler kubectl kubelet",
         conda="kubernetes-server=1.34.3 kubernetes-client=1.34.3 kubernetes-node=1.34.3",
     ),
+    "libreoffice": Package("soffice", "libreoffice-calc"),
     "llama.cpp": Package("llama-server", conda="llama.cpp"),
     "mariadb": Package("mariadbd my_print_defaults", "mariadb-server-core mariadb-client"),
     # conda-forge's build has no WebSockets
@@ -68,8 +69,8 @@ PACKAGES = {
 }
 
 _INTEGRATION = (
-    "actionlint", "chromium", "etcd", "helm", "influxdb", "kubernetes", "llama.cpp", "mariadb",
-    "mosquitto", "mosquitto-clients", "nginx", "openssl", "pgbouncer",
+    "actionlint", "chromium", "etcd", "helm", "influxdb", "kubernetes", "libreoffice", "llama.cpp",
+    "mariadb", "mosquitto", "mosquitto-clients", "nginx", "openssl", "pgbouncer",
     "postgresql", "promtool", "redis", "seaweedfs", "tinyproxy", "vault",
 )  # fmt: skip
 _LINUX = ("buildah", "iproute2", "iptables", "nftables") if sys.platform == "linux" else ()

@@ -1,4 +1,4 @@
-"""The parts of `vgd_kernel.model.migrations` that parse formulas."""
+"""The parts of `vgd_kernel.model.migrations` that parse formulas, and a workbook's notes."""
 
 import re
 from collections.abc import Mapping
@@ -58,3 +58,8 @@ def _with_times(formula: str) -> str:
         )
         formula = formula[:start] + rest
     return formula
+
+
+def extent_fields(stored: list[Any]) -> list[int]:
+    """Return a template's extent. The earlier release listed a replaced total after the samples."""
+    return [each[0] if isinstance(each, list) else each for each in stored]

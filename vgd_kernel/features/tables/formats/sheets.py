@@ -23,14 +23,13 @@ from vgd_kernel.features.tables.formats.appending import in_order_of
 from vgd_kernel.features.tables.formats.cells import text_of
 from vgd_kernel.features.tables.formats.options import TableError, listed, quoted
 from vgd_kernel.features.tables.formats.script_writing import EXCEL_ROWS, write_workbook
-from vgd_kernel.features.tables.formats.xlsx.notes import Extent, Notes
+from vgd_kernel.features.tables.formats.xlsx.areas import LINKED_AREAS
+from vgd_kernel.features.tables.formats.xlsx.notes import Notes
 from vgd_kernel.features.tables.formats.xlsx.own_sheets import refuse_deletion, sheet_owners
 from vgd_kernel.features.tables.formats.xlsx.package import (
     BOOK,
-    DATA,
     LINKS,
     RELATIONS,
-    ROW,
     STYLES,
     TYPES,
     UNSUPPORTED,
@@ -40,10 +39,11 @@ from vgd_kernel.features.tables.formats.xlsx.package import (
     number_formats,
     style_index,
 )
-from vgd_kernel.features.tables.formats.xlsx.ranges import fit_ranges
+from vgd_kernel.features.tables.formats.xlsx.ranges import fit_formulas
 from vgd_kernel.features.tables.formats.xlsx.references import Box
 from vgd_kernel.features.tables.formats.xlsx.stale_results import remove_stale_results
 from vgd_kernel.features.tables.formats.xlsx.templates import TemplateSheet
+from vgd_kernel.features.tables.formats.xlsx.worksheet import NO_DATA, Worksheet
 from vgd_kernel.features.tables.refusal import RefusalError, Remedy
 from vgd_kernel.features.tables.steps.table import literal
 
@@ -164,27 +164,17 @@ def _change(
         position = notes.place(style.sheet, title, style.earlier_sheets, [*sheets])
         _add_sheet(book, title, _sheet_xml(book, frame, codes, title), position)
     elif template and title in template_sheets:
-        if not style.appends:  # an earlier, shorter table has left fewer formatted rows
-            source = Path(style.template)
-            book.parts[sheets[title]] = template.parts[template_sheets[title]]
-            # its formulas now have the results from before the other sheets were written
-            others = {x.lower(): Box(x.lower()) for x in notes.titles.values() if x}
-            others |= {x: Box(x, at.left, at.top, at.right) for x, at in notes.extents.items()}
-            changed += (box for x, box in others.items() if x != title.lower())
-        xml = book.parts[sheets[title]].decode()
-        sheet = TemplateSheet(title, xml, _grid(source, title), list(frame.columns))
-        fresh = _sheet_xml(book, frame, codes)
-        cells, warnings = sheet.fill(book, sheets[title], fresh, codes, appends=style.appends)
-        sheet.extend_print_area(book, book if style.appends else template)
-        warnings += _fit_ranges(book, template, title, sheet.extent(), style, notes)
-        changed.append(cells)
+        changed, warnings = _fill_template(
+            frame, book, template, source, title, style, codes, notes
+        )
     else:
         header = _first_row(source, title) if style.appends else []
         frame = in_order_of(frame, header) if header else frame
         first = _fill(book, sheets[title], frame, codes, appends=bool(header))
         changed.append(Box(title.lower(), top=first))
+        notes.extents.pop(title.lower(), None)
     if changed:
-        warnings += remove_stale_results(book, title, changed)
+        warnings += remove_stale_results(book, title, changed, refreshes_pivots=bool(template))
     _recalculate_on_load(book)
     for entry in book.find(TYPES, "Override"):  # an .xltx file differs only in this type
         kind = entry.getAttribute("ContentType")
@@ -193,22 +183,36 @@ def _change(
     return warnings
 
 
-def _fit_ranges(
-    book: Package, template: Package, title: str, extent: Extent, style: Style, notes: Notes
-) -> list[str]:
-    """Note where a table was written, and fit the ranges over it; return warnings."""
-    before = notes.extents.get(title.lower())
-    change = extent._replace(ends=[before.last]) if before else extent
-    if before and style.appends:
-        extent = extent._replace(ends=before.ends)
-    notes.extents[title.lower()] = extent
-    originals = {}
-    if notes.template == _template_digest(Path(style.template)):
-        originals = dict(template.parts)
-        if not style.appends:  # the sheet was just taken from the template, and filled down
-            part = book.sheets()[title]
-            originals[part] = book.parts[part]
-    return fit_ranges(book, title, change, notes.extents, originals)
+def _fill_template(
+    frame: pd.DataFrame,
+    book: Package,
+    template: Package,
+    source: Path,
+    title: str,
+    style: Style,
+    codes: Mapping[str, str],
+    notes: Notes,
+) -> tuple[list[Box], list[str]]:
+    """Write the table into a sheet of the template; return the changed cells, and warnings."""
+    key, part, changed = title.lower(), book.sheets()[title], list[Box]()
+    is_copy = notes.template == _template_digest(Path(style.template))
+    known = notes.extents.get(key)
+    if not is_copy:  # it is its own template, or rows are appended after someone has saved it
+        template, notes.template = Package(source), ""
+    elif not style.appends:
+        source, known = Path(style.template), None
+        for each in (part, *template.linked(part, *LINKED_AREAS)):
+            book.put(each, template.parts[each])
+        # its formulas now have the results from before the other sheets were written
+        for other in {x.lower() for x in notes.titles.values() if x} | notes.extents.keys():
+            if other != key:
+                extent = notes.extents.get(other)
+                changed += extent.changed(other, extent.top) if extent else [Box(other)]
+    sheet = TemplateSheet(book, title, _grid(source, title), list(frame.columns), known)
+    changed += sheet.fill(Worksheet(_sheet_xml(book, frame, codes)), codes, appends=style.appends)
+    notes.extents[key] = sheet.extent._replace(end=known.end) if known else sheet.extent
+    extents = notes.extents if is_copy else {key: sheet.extent}
+    return changed, fit_formulas(template, book, extents, title)
 
 
 def title_for(name: str, titles: dict[str, str]) -> str:
@@ -299,27 +303,25 @@ def _fill(
 
     Its charts and settings stay.
     """
-    xml, fresh = book.parts[part].decode(), _sheet_xml(book, frame, codes)
-    if not (data := DATA.search(xml)):
+    sheet, fresh = book.sheet(part), Worksheet(_sheet_xml(book, frame, codes))
+    if not sheet.is_readable:
         raise ValueError(UNSUPPORTED)
-    head, tail, last = xml[: data.start()], xml[data.end() :], 1
-    rows = DATA.findall(fresh)[0]
+    head, _, tail = sheet.frame.partition(NO_DATA)
+    rows, last = fresh.rows, 1
     if appends:
-        used = [row for row in ROW.finditer(data[1]) if re.search(r"<(?:v|is|f)\b", row[0])][-1]
-        last = int(used[1])
+        filled = (x for x, row in reversed(sheet.rows.items()) if row.kinds(row.cells))
+        last = next(filled)
         if last + len(frame) > EXCEL_ROWS + 1:
             raise ValueError(f"the sheet would exceed {EXCEL_ROWS:,} rows. Use Parquet or CSV")
-        rows = data[1][: used.end()] + re.sub(
-            r'(<(?:row|c) r="[A-Z]*)(\d+)',
-            lambda place: f"{place[1]}{int(place[2]) + last - 1}",
-            rows.partition("</row>")[2],
-        )
+        new = {number + last - 1: row for number, row in rows.items() if number > 1}
+        rows = {number: row for number, row in sheet.rows.items() if number <= last} | new
     else:  # old widths would show ### for dates, or hide a column
-        widths = "".join(re.findall(r"<cols>.*?</cols>", fresh))
+        widths = "".join(re.findall(r"<cols>.*?</cols>", fresh.frame))
         head, tail = re.sub(r"(?s)<cols>.*</cols>", "", head) + widths, _OF_OLD_CELLS.sub("", tail)
+        sheet.has_formulas = False
     _resize_table(book, part, frame, last + len(frame))
-    head = re.sub(r"<dimension\b[^>]*>(?:</dimension>)?", "", head)
-    book.parts[part] = f"{head}<sheetData>{rows}</sheetData>{tail}".encode()
+    sheet.frame = re.sub(r"<dimension\b[^>]*>(?:</dimension>)?", "", head) + NO_DATA + tail
+    sheet.rows, sheet.is_changed = rows, True
     return last + 1 if appends else 1
 
 

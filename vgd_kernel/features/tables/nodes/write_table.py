@@ -89,7 +89,8 @@ class WriteTable(TableFileNode):
     number formats. With a **Template**, the workbook starts as a copy of that file, also for the
     other steps that write it. The step fails if that would delete a sheet of someone else. The rows
     go below the template's row with their column names, or else to A1, and new rows are formatted
-    like its first one. A column that has a formula there and is not in the table is filled down.
+    like its first sample row. A column of formulas that is not in the table is filled down, ranges
+    over the sample rows grow, and what is below them moves.
     Formulas that depend on the written cells lose their stored results, so that a spreadsheet
     application calculates them.
 

@@ -114,13 +114,21 @@ def test_a_shared_formula_is_fitted_unless_it_runs_down():
     assert column() == ["=SUM(Data!B$4:B5)", "=SUM(Data!B4:B7)"]
 
 
-def test_other_short_ranges_are_one_warning_also_if_an_earlier_table_ended_with_them():
-    save(["=SUM(Data!B4:B6)", "=MAX(Data!B4:B6)", "=SUM(Data!B5:B8)", "=SUM(Data!B4:B5)"])
-    assert fill(3) == []
+def test_ranges_over_the_first_samples_are_one_warning_also_if_a_table_ended_with_them():
+    save(["=SUM(Data!B4:B5)", "=MAX(Data!B4:B5)", "=SUM(Data!B4:B6)"], samples=3)
+    assert fill(2) == []
     (warning,) = fill(9)
     assert "now ends in row 12" in warning
-    assert 'only "Data!B4:B6", "Data!B5:B8".' in warning
-    assert column()[::3] == ["=SUM(Data!B4:B6)", "=SUM(Data!B4:B12)"]
+    assert "Data!B4:B5 in Front!A1, Data!B4:B5 in Front!A3." in warning
+    assert column()[::2] == ["=SUM(Data!B4:B5)", "=SUM(Data!B4:B12)"]
+
+
+def test_a_range_with_spare_rows_grows_when_they_are_used_up():
+    save(["=SUM(Data!B4:B6)", "=SUM(Data!B5:B8)"])
+    assert fill(9) == []
+    assert column() == ["=SUM(Data!B4:B12)", "=SUM(Data!B5:B12)"]
+    assert fill(1) == []
+    assert column() == ["=SUM(Data!B4:B6)", "=SUM(Data!B5:B8)"]
 
 
 def test_sheets_that_refer_to_each_other_are_filled_in_any_order():
@@ -147,11 +155,11 @@ def test_a_file_that_is_its_own_template_is_fitted_each_time():
     assert column(name="t.xlsx") == ["=SUM(Data!B4:B6)"]
 
 
-def test_a_replaced_total_is_no_sample_row():
+def test_a_total_is_no_sample_row():
     save(["=SUM(Data!B4:B5)"], change=lambda _, __, data, ___: data.write("B7", "=SUM(B4:B5)"))
-    (warning,) = fill(9)
-    assert "row 7 were replaced" in warning
+    assert fill(9) == []
     assert column() == ["=SUM(Data!B4:B12)"]
+    assert workbook()["Data"]["B14"].value == "=SUM(B4:B12)"
 
 
 def test_a_workbook_whose_notes_have_no_extents_is_continued():
@@ -164,6 +172,16 @@ def test_a_workbook_whose_notes_have_no_extents_is_continued():
         archive.comment = json.dumps(notes).encode()
     assert fill(4) == []
     assert (column(), workbook().sheetnames[-1]) == (["=SUM(Data!B4:B7)"], "New")
+
+
+def test_a_workbook_whose_extents_list_their_ends_is_appended_to():
+    save(["=SUM(Data!B4:B5)"])
+    fill(3)
+    with zipfile.ZipFile("out.xlsx", "a") as archive:
+        notes = json.loads(archive.comment) | {"\0extents": {"data": [1, 3, 3, [5], 6]}}
+        archive.comment = json.dumps(notes).encode()
+    assert fill(2, appends=True) == []
+    assert (column(), column("Data", "C")[-1]) == (["=SUM(Data!B4:B8)"], "=B8*2")
 
 
 @pytest.mark.parametrize("template", ["t.xlsx", ""])

@@ -162,10 +162,10 @@ def test_an_excel_table_below_a_title_grows():
         written("out.xlsx", {"a": ["x"], "c": [1]}, template="t.xlsx")
 
 
-def test_a_total_below_the_sample_rows_is_a_warning():
+def test_a_total_below_the_sample_rows_moves_down():
     plain_template(["a", "b"], ["old", 1], ["Total", "=SUM(B2:B2)"])
-    (warning,) = written("out.xlsx", {"a": list("xyz"), "b": [1, 2, 3]}, template="t.xlsx")
-    assert "formulas in row 3 were replaced" in warning
+    assert written("out.xlsx", {"a": list("xyz"), "b": [1, 2, 3]}, template="t.xlsx") == []
+    assert values(workbook()["Data"], "A4:B5") == [["z", 3], ["Total", "=SUM(B2:B4)"]]
 
 
 def test_a_file_may_be_its_own_template():

@@ -9,27 +9,13 @@ import zipfile
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import NamedTuple
+
+from vgd_kernel.features.tables.formats.xlsx.extent import Extent
+from vgd_kernel.features.tables.migrations import extent_fields
 
 _MAX_COMMENT_BYTES = 65_535
 _PLACES, _TEMPLATE, _EXTENTS, _COPIED = "\0places", "\0template", "\0extents", "\0copied"
 """Keys beside the names of the sheets."""
-
-
-class Extent(NamedTuple):
-    """The place of a table in a template's sheet.
-
-    Attributes:
-        top: The row of its header.
-        ends: The rows at which a range over all rows ended before it was written.
-        last: The row at which such a range ends now.
-    """
-
-    left: int
-    top: int
-    right: int
-    ends: list[int]
-    last: int
 
 
 @dataclass(slots=True)
@@ -58,7 +44,7 @@ class Notes:
             with zipfile.ZipFile(path) as archive:
                 stored = json.loads(archive.comment)
             places, template = dict(stored.pop(_PLACES, {})), str(stored.pop(_TEMPLATE, ""))
-            extents = {sheet: Extent(*each) for sheet, each in stored.pop(_EXTENTS, {}).items()}
+            extents = {x: Extent(*extent_fields(at)) for x, at in stored.pop(_EXTENTS, {}).items()}
             copied = list(map(str, stored.pop(_COPIED, ())))
             titles = {str(name): str(title) for name, title in stored.items()}
             return cls(titles, places, template, extents, copied)

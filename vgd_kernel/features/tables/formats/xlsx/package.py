@@ -10,19 +10,14 @@ from typing import Any
 from xml.dom import minidom
 
 from vgd_kernel.features.tables.formats.sources import MAX_BYTES
+from vgd_kernel.features.tables.formats.xlsx.worksheet import Worksheet
 
 BOOK, LINKS = "xl/workbook.xml", "xl/_rels/workbook.xml.rels"
 STYLES, TYPES = "xl/styles.xml", "[Content_Types].xml"
 RELATIONS = "http://schemas.openxmlformats.org/officeDocument/2006/relationships"
 UNSUPPORTED = "its structure is not supported. Save it again in Excel, or choose another file"
 
-DATA = re.compile(r"(?s)<sheetData\s*/>|<sheetData>(.*)</sheetData>")
-ROW = re.compile(r'(?s)<row\b[^>]*?\br="(\d+)"[^>]*?(?:/>|>.*?</row>)')
-CELL = re.compile(
-    r'(?s)(?P<start><c\b[^>]*?\br="(?P<column>[A-Z]+)(?P<row>\d+)"[^>]*?)(?:/>|>(?P<body>.*?)</c>)'
-)
-FORMULA = re.compile(r"(?s)<f\b[^>]*?(?:/>|>(.*?)</f>)")
-
+_SHEET = re.compile(r"worksheets/[^/]+$")
 _FIRST_OWN_FORMAT = 164
 
 
@@ -35,28 +30,44 @@ class Package:
                 raise ValueError("the workbook is too large to change. Choose another file")
             self.parts = {name: archive.read(name) for name in archive.namelist()}
         self._trees: dict[str, Any] = {}
+        self._sheets: dict[str, Worksheet] = {}
+        self._touched: set[str] = set()
 
     def find(self, part: str, tag: str) -> list[Any]:
         """Return elements that may be changed, since their part is then written anew."""
-        if part not in self._trees:
-            self._trees[part] = self._parse(part)
+        self.touch(part)
         return self.read(part, tag)
 
     def read(self, part: str, tag: str) -> list[Any]:
-        """Return elements that are only looked at, so that their part keeps its bytes."""
-        tree = self._trees.get(part) or self._parse(part)
-        return list(tree.getElementsByTagName(tag))
+        """Return elements, whose part keeps its bytes unless it is touched. A sheet has no rows."""
+        if part not in self._trees:
+            is_sheet = _SHEET.search(part)
+            text = self.sheet(part).frame if is_sheet else self.parts[part].decode("utf-8-sig")
+            if "<!DOCTYPE" in text:
+                raise ValueError(UNSUPPORTED)
+            self._trees[part] = minidom.parseString(text)  # noqa: S318 - it has no entities
+        return list(self._trees[part].getElementsByTagName(tag))
 
-    def text(self, part: str) -> str:
-        """Return a part with its changes so far. From then on, `parts` has it again."""
-        if tree := self._trees.pop(part, None):
-            self.parts[part] = tree.toxml("UTF-8")
-        return self.parts[part].decode()
+    def touch(self, part: str) -> None:
+        """Have a part written anew, since its elements change."""
+        self.read(part, "")
+        self._touched.add(part)
 
-    def _parse(self, part: str) -> Any:
-        if "<!DOCTYPE" in (text := self.parts[part].decode("utf-8-sig")):
-            raise ValueError(UNSUPPORTED)
-        return minidom.parseString(text)  # noqa: S318 - it has no entities
+    def put(self, part: str, data: bytes) -> None:
+        """Replace a part, and forget its changes."""
+        self.parts[part] = data
+        self._trees.pop(part, None)
+        self._sheets.pop(part, None)
+        self._touched.discard(part)
+
+    def sheet(self, part: str) -> Worksheet:
+        if part not in self._sheets:
+            self._sheets[part] = Worksheet(self.parts[part].decode("utf-8-sig"))
+        return self._sheets[part]
+
+    def worksheets(self) -> dict[str, str]:
+        """Return those `sheets` that have cells."""
+        return {title: part for title, part in self.sheets().items() if _SHEET.search(part)}
 
     def sheets(self) -> dict[str, str]:
         """Return the part of each sheet by its title, in the order of the tabs."""
@@ -69,32 +80,36 @@ class Package:
     def charts(self) -> list[str]:
         """Return the parts of all charts."""
         drawings = (x for sheet in self.sheets().values() for x in self.linked(sheet, "drawing"))
-        links = (x for drawing in drawings for x in self.linked(drawing, "chart"))
+        links = (x for drawing in drawings for x in self.linked(drawing, "chart", "chartEx"))
         return [part for part in links if part in self.parts]
 
-    def linked(self, part: str, kind: str) -> Iterator[str]:
-        """Yield the parts of a kind, such as ``table``, to which a part links."""
+    def linked(self, part: str, *kinds: str) -> Iterator[str]:
+        """Yield the parts of some kinds, such as ``table``, to which a part links."""
         folder, name = posixpath.split(part)
         links = f"{folder}/_rels/{name}.rels"
         for link in self.read(links, "Relationship") if links in self.parts else ():
-            if link.getAttribute("Type").endswith(f"/{kind}"):
+            if link.getAttribute("Type").rpartition("/")[2] in kinds:
                 yield _target(link, folder)
 
     def save(self, path: Path) -> None:
         with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as archive:
-            for name, data in self.parts.items():
-                tree = self._trees.get(name)
-                archive.writestr(name, tree.toxml("UTF-8") if tree else data)
+            for part in self.parts:
+                archive.writestr(part, self._content(part))
+
+    def _content(self, part: str) -> bytes:
+        sheet, is_touched = self._sheets.get(part), part in self._touched
+        data: bytes = self._trees[part].toxml("UTF-8") if is_touched else self.parts[part]
+        if sheet and (is_touched or sheet.is_changed):
+            return sheet.xml(data.decode() if is_touched else sheet.frame).encode()
+        return data
 
 
 def _target(link: Any, folder: str) -> str:
     return posixpath.normpath(posixpath.join(folder, str(link.getAttribute("Target")))).lstrip("/")
 
 
-def attribute(xml: str, name: str) -> str:
-    """Return an attribute of the element with which some XML begins; empty if it has none."""
-    match = re.match(rf'<[^>]*?\s{name}="([^"]*)"', xml)
-    return match[1] if match else ""
+def text_of(node: Any) -> str:
+    return "".join(getattr(child, "data", "") for child in node.childNodes)
 
 
 def element(parent: Any, tag: str, before: Any = None, **attributes: object) -> Any:

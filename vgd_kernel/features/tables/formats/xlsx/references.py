@@ -1,29 +1,52 @@
 """Finds the cells that an Excel formula refers to, also through defined names and Excel tables.
 
-The grammar is that of ECMA-376, part 1, 18.17, in which files store formulas in every language.
+openpyxl's tokenizer splits a formula. The grammar of its operands is that of ECMA-376, part 1,
+18.17, in which files store formulas in every language.
 """
 
 import re
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import NamedTuple
 
-from openpyxl.utils import column_index_from_string, range_boundaries
+from openpyxl.formula.tokenizer import Token, Tokenizer, TokenizerError
+from openpyxl.utils import column_index_from_string, get_column_letter, range_boundaries
 
-from vgd_kernel.features.tables.formats.xlsx.package import BOOK, Package
+from vgd_kernel.features.tables.formats.xlsx.package import BOOK, Package, text_of
 
 LAST_ROW, LAST_COLUMN = 1_048_576, 16_384
 
 _COLUMN, _ROW = r"\$?[A-Za-z]{1,3}", r"\$?\d+"
-_BRACKETS = r"\[(?:'.|[^\[\]']|\[(?:'.|[^\[\]'])*\])*\]"
-_TOKEN = re.compile(
-    r'"(?:[^"]|"")*"'
-    r"|(?:(?P<sheets>'(?:[^']|'')+'|(?:\[\d+\])?[\w.]+(?::[\w.]+)?|\[\d+\]|#REF)!)?"
-    rf"(?:(?P<cells>{_COLUMN}{_ROW}(?::{_COLUMN}{_ROW})?|{_COLUMN}:{_COLUMN}|{_ROW}:{_ROW})"
-    rf"(?![\w.(\[])|(?P<name>[\w\\][\w.\\?]*)(?P<rest>\(|{_BRACKETS})?)"
+_OPERAND = re.compile(
+    r"(?:(?P<sheets>'(?:[^']|'')+'|(?:\[\d+\])?[\w.]+(?::[\w.]+)?|\[\d+\])!)?"
+    rf"(?:(?P<cells>{_COLUMN}{_ROW}(?::(?:(?P=sheets)!)?{_COLUMN}{_ROW})?|{_COLUMN}:{_COLUMN}"
+    rf"|{_ROW}:{_ROW})(?![\w.\[])|(?P<name>[\w\\][\w.\\?]*)(?P<selector>\[.*\])?)"
 )
-_CORNER = re.compile(r"(?:(\$?)([A-Za-z]+))?(?:(\$?)(\d+))?")
-_FIXED_INDIRECT = re.compile(r'(?i)\bINDIRECT\(\s*"([^"]*![$A-Z\d:]+)"\s*\)')
+_CORNER = re.compile(rf"({_COLUMN}|)({_ROW}|)(?::(?:.*!)?({_COLUMN}|)({_ROW}|))?")
+_SHAPE = str.maketrans("023456789\r\n\t", "111111111   ")
+"""Filled-down formulas then share their tokens. The tokenizer also misplaces line breaks."""
+
+_Operand = tuple[int, int, bool, bool]
+"""Its span, and whether it is aggregated or text."""
+
+_ARGUMENTS = range(255)
+_AGGREGATES: dict[str, Container[int]] = {
+    name: positions
+    for names, positions in {
+        "SUM SUMSQ SUMPRODUCT PRODUCT COUNT COUNTA COUNTBLANK ROWS MIN MINA MAX MAXA": _ARGUMENTS,
+        "AVERAGE AVERAGEA MEDIAN MODE GEOMEAN HARMEAN STDEV STDEVP VAR VARP AVEDEV": _ARGUMENTS,
+        "SUBTOTAL AGGREGATE NPV": _ARGUMENTS[1:],
+        "TEXTJOIN": _ARGUMENTS[2:],
+        "LARGE SMALL PERCENTILE QUARTILE": (0,),
+        "RANK": (1,),
+        "SUMIF AVERAGEIF": (0, 2),
+        "COUNTIF COUNTIFS": _ARGUMENTS[::2],
+        "SUMIFS AVERAGEIFS MINIFS MAXIFS": (0, *_ARGUMENTS[1::2]),
+    }.items()
+    for name in names.split()
+}
+"""The functions that aggregate, with the positions of the arguments that they aggregate."""
 
 
 class Box(NamedTuple):
@@ -41,6 +64,19 @@ class Box(NamedTuple):
         left, top, right, bottom = range_boundaries(cells)
         return cls(sheet, left or 1, top or 1, right or LAST_COLUMN, bottom or LAST_ROW)
 
+    @property
+    def address(self) -> str:
+        """Its reference, such as ``A1:C9`` or ``A1``."""
+        corners = (self.left, self.top), (self.right, self.bottom)
+        return ":".join(f"{get_column_letter(x)}{row}" for x, row in dict.fromkeys(corners))
+
+    def contains(self, other: Box) -> bool:
+        return (
+            self.sheet == other.sheet
+            and self.left <= other.left <= other.right <= self.right
+            and self.top <= other.top <= other.bottom <= self.bottom
+        )
+
     def overlaps(self, other: Box) -> bool:
         return (
             self.sheet == other.sheet
@@ -49,6 +85,119 @@ class Box(NamedTuple):
             and self.top <= other.bottom
             and other.top <= self.bottom
         )
+
+
+class Reference(NamedTuple):
+    """A cell, a range or a name in the text of a formula.
+
+    Attributes:
+        start: The position of its cells, after the name of its sheets.
+        corners: Their columns and rows as they are written, such as ``("$B", "4")``.
+        name: A defined name or an Excel table, in lowercase, which may have a ``selector``.
+        is_aggregated: A function such as SUM takes it as a list of values.
+        is_text: It is the constant argument of INDIRECT, which does not move with its formula.
+    """
+
+    sheets: str | None
+    start: int
+    end: int
+    corners: list[tuple[str, str]]
+    name: str
+    selector: str
+    is_aggregated: bool
+    is_text: bool
+
+    def text(self, formula: str) -> str:
+        return (f"{self.sheets}!" if self.sheets else "") + formula[self.start : self.end]
+
+    def box(self, sheet: str, columns: int = 0, rows: int = 0) -> Box:
+        """Return its cells, after its formula was copied by some columns and rows."""
+        corners = self.moved(columns, rows) if columns or rows else self.corners
+        (left, top), (right, bottom) = corners[0], corners[-1]
+        xs = [column_index_from_string(x.lstrip("$")) for x in (left, right) if x] or [
+            1,
+            LAST_COLUMN,
+        ]
+        ys = [int(y.lstrip("$")) for y in (top, bottom) if y] or [1, LAST_ROW]
+        return Box(sheet, min(xs), min(ys), max(xs), max(ys))
+
+    def moved(self, columns: int, rows: int) -> list[tuple[str, str]]:
+        """Return its corners with their relative parts shifted, around the sheet's edge."""
+        corners = []
+        for x, y in self.corners:
+            if columns and x.isalpha() and not self.is_text:
+                x = get_column_letter((column_index_from_string(x) + columns - 1) % LAST_COLUMN + 1)
+            if y.isdigit() and not self.is_text:
+                y = str((int(y) + rows - 1) % LAST_ROW + 1)
+            corners.append((x, y))
+        return corners
+
+
+def references_in(formula: str, *, is_array: bool = False) -> list[Reference]:
+    """Return the references of a formula, in the order of its text; none unless `is_valid`."""
+    references = []
+    for start, end, *flags in (_tokens(formula.translate(_SHAPE), is_array) or ([],))[0]:
+        for match in _OPERAND.finditer(formula, start, end):
+            parts = _CORNER.fullmatch(match["cells"] or "-")
+            corners = [
+                (parts[x], parts[x + 1]) for x in (1, 3) if parts and any(parts.group(x, x + 1))
+            ]
+            name, selector = (match["name"] or "").lower(), (match["selector"] or "").lower()
+            span = match.span("cells")
+            references.append(Reference(match["sheets"], *span, corners, name, selector, *flags))
+    return references
+
+
+def is_valid(formula: str) -> bool:
+    return _tokens(formula.translate(_SHAPE), False) is not None
+
+
+def shifted(formula: str, columns: int, rows: int) -> str:
+    """Return a formula as it is after it was copied by some columns and rows."""
+    for each in reversed(references_in(formula)):
+        if each.corners:
+            cells = ":".join(map("".join, each.moved(columns, rows)))
+            formula = formula[: each.start] + cells + formula[each.end :]
+    return formula
+
+
+@lru_cache(maxsize=4096)
+def _tokens(shape: str, is_array: bool) -> tuple[list[_Operand], set[str]] | None:
+    """Return the operands with references and the called functions; None if it is not valid."""
+    try:
+        tokens = [x for x in Tokenizer(f"={shape}").items if x.type != Token.WSPACE]
+    except TokenizerError, IndexError:  # the latter for a stray parenthesis
+        return None
+    operands, functions, calls, end = [], set[str](), list[tuple[str, int]](), 0
+    for at, token in enumerate(tokens):
+        start = shape.index(token.value, end)
+        end = start + len(token.value)
+        if token.subtype == Token.OPEN:
+            cells, _, function = token.value[:-1].rpartition(":")  # as in A1:INDEX(
+            operands += [(start, start + len(cells), False, False)] if cells else []
+            calls.append((function.upper().removeprefix("_XLFN.").partition(".")[0], 0))
+        elif token.subtype == Token.CLOSE:
+            functions.add(calls.pop()[0])
+        elif token.type == Token.SEP and calls:
+            calls[-1] = calls[-1][0], calls[-1][1] + 1
+        elif token.type == Token.OPERAND:
+            before, after = (
+                tokens[at + step].value if calls and tokens[at + 1 :] else "" for step in (-1, 1)
+            )
+            is_argument = before.endswith(("(", ",")) and after in (",", ")")
+            if token.subtype == Token.RANGE:
+                aggregates = [position in _AGGREGATES.get(name, ()) for name, position in calls]
+                is_elementwise = is_array or any(name == "SUMPRODUCT" for name, _ in calls)
+                is_aggregated = (
+                    any(aggregates) if is_elementwise else is_argument and aggregates[-1]
+                )
+                operands.append((start, end, is_aggregated, False))
+            elif (before.upper(), after) == ("INDIRECT(", ")") and _OPERAND.fullmatch(
+                token.value[1:-1]
+            ):
+                operands.append((start + 1, end - 1, False, True))
+                calls[-1] = "", 0
+    return operands, functions
 
 
 @dataclass(slots=True)
@@ -81,7 +230,7 @@ class References:
         for name in book.read(BOOK, "definedName"):
             scope = name.getAttribute("localSheetId")
             key = self._sheets[int(scope)] if scope else "", name.getAttribute("name").lower()
-            self._names[key] = "".join(text.data for text in name.childNodes)
+            self._names[key] = text_of(name)
         self._tables: dict[str, _Table] = {}
         for sheet, part in parts.items():
             for table in (
@@ -96,29 +245,23 @@ class References:
                 names = [column.getAttribute("name").lower() for column in columns]
                 self._tables[table.getAttribute("displayName").lower()] = _Table(cells, body, names)
 
-    def of(self, formula: str, cell: Box, shift: tuple[int, int] = (0, 0)) -> Precedents:
-        """Return the precedents of a cell's formula.
-
-        Args:
-            shift: The columns and rows between the cell and the one whose formula it shares.
-        """
+    def of(self, formula: str, cell: Box) -> Precedents:
+        """Return the precedents of a cell's formula; all sheets if it cannot be read."""
         precedents, seen_names = Precedents(), set[tuple[str, str]]()
-        pending = [(formula, shift)]
+        pending = [(formula, (0, 0))]
         while pending:
             formula, shift = pending.pop()
-            for token in _TOKEN.finditer(_FIXED_INDIRECT.sub(_fixed_reference, formula)):
-                sheets = self._sheets_of(token["sheets"], cell.sheet)
-                name, rest = (token["name"] or "").lower(), token["rest"] or ""
-                if token["cells"]:
-                    precedents.boxes += (_moved(each, token["cells"], shift) for each in sheets)
-                elif not (name and sheets):
-                    continue  # it is a string, or is in another workbook
-                elif rest == "(" and name in ("indirect", "offset"):
-                    precedents.is_indirect |= name == "indirect"
-                    precedents.has_offset |= name == "offset"
-                elif rest != "(" and name in self._tables:
-                    precedents.boxes += _table_cells(self._tables[name], rest.lower(), cell.top)
-                else:
+            if not (tokens := _tokens(formula.translate(_SHAPE), False)):
+                return Precedents([Box(sheet) for sheet in self._sheets])
+            precedents.is_indirect |= "INDIRECT" in tokens[1]
+            precedents.has_offset |= "OFFSET" in tokens[1]
+            for each in references_in(formula):
+                sheets, name = self.sheets_of(each.sheets, cell.sheet), each.name
+                if each.corners:
+                    precedents.boxes += (each.box(sheet, *shift) for sheet in sheets)
+                elif sheets and name in self._tables:
+                    precedents.boxes += _table_cells(self._tables[name], each.selector, cell.top)
+                elif sheets:  # else it is in another workbook
                     key = (sheets[0] if (sheets[0], name) in self._names else "", name)
                     if key in self._names and key not in seen_names:
                         seen_names.add(key)
@@ -126,14 +269,7 @@ class References:
                         pending.append((self._names[key], (cell.left - 1, cell.top - 1)))
         return precedents
 
-    def ranges(self, formula: str, own: str) -> Iterator[tuple[re.Match[str], Box]]:
-        """Yield the ranges that a formula spells out, with their ``sheets`` and ``cells``."""
-        for token in _TOKEN.finditer(formula):
-            if ":" in (token["cells"] or ""):
-                for sheet in self._sheets_of(token["sheets"], own):
-                    yield token, _moved(sheet, token["cells"], (0, 0))
-
-    def _sheets_of(self, prefix: str | None, own: str) -> list[str]:
+    def sheets_of(self, prefix: str | None, own: str) -> list[str]:
         """Return the sheets of ``Data`` or ``Jan:Dec``; none for another workbook."""
         if prefix is None or prefix == "[0]":
             return [own]
@@ -141,26 +277,6 @@ class References:
             prefix = prefix[1:-1].replace("''", "'")
         ends = [self._sheets.index(x) for x in prefix.lower().split(":") if x in self._sheets]
         return self._sheets[min(ends) : max(ends) + 1] if ends and "[" not in prefix else []
-
-
-def _fixed_reference(call: re.Match[str]) -> str:
-    """Return the text of an INDIRECT as a reference, which does not move with its formula."""
-    sheet, _, cells = call[1].rpartition("!")
-    return sheet + "!" + re.sub(r"\$?([A-Za-z]+|\d+)", r"$\1", cells)
-
-
-def _moved(sheet: str, cells: str, shift: tuple[int, int]) -> Box:
-    """Return the cells of a reference whose relative parts are shifted, around the sheet's edge."""
-    columns, rows = [], []
-    for corner in filter(None, map(_CORNER.fullmatch, cells.split(":"))):
-        is_fixed_column, letters, is_fixed_row, digits = corner.groups()
-        if letters:
-            column = column_index_from_string(letters) + (0 if is_fixed_column else shift[0])
-            columns.append((column - 1) % LAST_COLUMN + 1)
-        if digits:
-            rows.append((int(digits) + (0 if is_fixed_row else shift[1]) - 1) % LAST_ROW + 1)
-    columns, rows = columns or [1, LAST_COLUMN], rows or [1, LAST_ROW]
-    return Box(sheet, min(columns), min(rows), max(columns), max(rows))
 
 
 def _table_cells(table: _Table, selector: str, own_row: int) -> Iterator[Box]:

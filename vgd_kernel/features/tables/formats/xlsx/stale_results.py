@@ -4,29 +4,21 @@ Excel recalculates a workbook that asks for it, but LibreOffice, previews and li
 stored results. LibreOffice calculates those that are missing.
 """
 
-import html
-import re
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from openpyxl.utils import column_index_from_string
-
 from vgd_kernel.features.tables.formats.options import listed, quoted
-from vgd_kernel.features.tables.formats.xlsx.package import BOOK, CELL, FORMULA, Package, attribute
+from vgd_kernel.features.tables.formats.xlsx.formulas import Formula, cell_formulas, other_formulas
+from vgd_kernel.features.tables.formats.xlsx.package import Package
 from vgd_kernel.features.tables.formats.xlsx.references import (
     LAST_ROW,
     Box,
     Precedents,
     References,
 )
+from vgd_kernel.features.tables.formats.xlsx.worksheet import attribute, has_result, without_result
 
-_ANY_FORMULA = re.compile(rb"<(?:\w+:)?f[\s>]")
-_RESULT = re.compile(r"(?s)<(v|is)\b[^>]*?(?:/>|>.*?</\1>)")
-_CHART_CACHE = re.compile(
-    r"(?s)(?P<source><(?:\w+:)?f>(?P<text>[^<]*)</(?:\w+:)?f>)\s*"
-    r"<(?P<tag>(?:\w+:)?\w+Cache)>.*?</(?P=tag)>"
-)
 _LEVELS = LAST_ROW.bit_length()
 
 _Place = tuple[str, int, int]
@@ -35,33 +27,36 @@ _Place = tuple[str, int, int]
 
 @dataclass(slots=True, eq=False)
 class _Formula:
-    """A formula; ``cells`` are several for an array formula."""
-
-    label: str
-    cells: Box
+    source: Formula
     precedents: Precedents
     has_result: bool
 
 
-def remove_stale_results(book: Package, title: str, changed: list[Box]) -> list[str]:
+def remove_stale_results(
+    book: Package, title: str, changed: list[Box], *, refreshes_pivots: bool
+) -> list[str]:
     """Remove the results that depend on the changes to a sheet; warn of what cannot be followed."""
-    references, sheets = References(book), book.sheets()
-    formulas, unread = list[_Formula](), list[str]()
-    for each, part in sheets.items():
-        if "worksheets/" in part and (count := len(_ANY_FORMULA.findall(book.parts[part]))):
-            own = list(_formulas_of(each, book.parts[part].decode(), references))
-            formulas += own
-            unread += [each] if len(own) < count else []
+    references = References(book)
+    sheets = {each: book.sheet(part) for each, part in book.worksheets().items()}
+    unread = [each for each, x in sheets.items() if x.has_formulas and not x.is_readable]
+    formulas = []
+    for each, sheet in sheets.items():
+        for formula in cell_formulas(each, sheet):
+            cells = formula.cells
+            is_calculated = has_result(sheet.rows[cells.top].cells[cells.left])
+            if is_calculated or not any(box.contains(cells) for box in changed):
+                formulas.append(_Formula(formula, _precedents(formula, references), is_calculated))
     stale = _dependents(formulas, changed)
     stale_sheets = {sheet for sheet, _, _ in stale}
-    for each, part in sheets.items():
-        if each.lower() in stale_sheets:
-            book.parts[part] = _without_results(each.lower(), book.parts[part].decode(), stale)
-    _remove_chart_caches(book, references, changed, stale)
+    by_key = {each.lower(): sheet for each, sheet in sheets.items()}
+    for key, column, number in stale:
+        if (row := by_key[key].rows.get(number)) and has_result(row.cells.get(column, "")):
+            row.cells[column], by_key[key].is_changed = without_result(row.cells[column]), True
+    has_old_pivot = _outdate_copies(book, references, changed, stale, refreshes_pivots)
     doubts = []
     touched = stale_sheets | {box.sheet for box in changed}
-    if cells := [x.label for x in formulas if _may_be_stale(x, stale, touched)]:
-        doubts.append(f"the formulas in {listed(cells)}, which use INDIRECT or OFFSET")
+    if labels := [x.source.label for x in formulas if _may_be_stale(x, stale, touched)]:
+        doubts.append(f"the formulas in {listed(labels)}, which use INDIRECT or OFFSET")
     if unread:
         doubts.append(f"the formulas of {listed(unread)}, which could not be read")
     warnings = [
@@ -69,7 +64,7 @@ def remove_stale_results(book: Package, title: str, changed: list[Box]) -> list[
         f"recalculates the workbook, also if they depend on sheet {quoted(title)}."
         for doubt in doubts
     ]
-    if any(_is_changed(source, changed, stale) for source in _pivot_sources(book, references)):
+    if has_old_pivot:
         warnings.append(
             f"A pivot table that depends on sheet {quoted(title)} shows its old numbers until it "
             "is refreshed in a spreadsheet application."
@@ -77,25 +72,12 @@ def remove_stale_results(book: Package, title: str, changed: list[Box]) -> list[
     return warnings
 
 
-def _formulas_of(title: str, xml: str, references: References) -> Iterator[_Formula]:
-    sheet, shared = title.lower(), dict[str, tuple[str, int, int]]()
-    for cell in CELL.finditer(xml):
-        if not (formula := FORMULA.search(cell["body"] or "")):
-            continue
-        column, row = column_index_from_string(cell["column"]), int(cell["row"])
-        cells = own = Box(sheet, column, row, column, row)
-        text, kind, shift = html.unescape(formula[1] or ""), attribute(formula[0], "t"), (0, 0)
-        if kind == "shared":  # only the first cell of a filled range has the text
-            first = shared.setdefault(attribute(formula[0], "si"), (text, column, row))
-            if not text:
-                text, shift = first[0], (column - first[1], row - first[2])
-        elif kind in ("array", "dataTable") and (area := attribute(formula[0], "ref")):
-            cells = Box.of(sheet, area)
-        precedents = references.of(text, own, shift)
-        if kind == "dataTable":  # its formulas and inputs are above it and to its left
-            precedents.boxes.append(cells._replace(left=cells.left - 1, top=max(1, cells.top - 1)))
-        has_result = bool(re.search(r"<v>[^<]", cell["body"]))
-        yield _Formula(f"{title}!{cell['column']}{row}", cells, precedents, has_result)
+def _precedents(formula: Formula, references: References) -> Precedents:
+    cells = formula.cells
+    precedents = references.of(formula.text, cells)
+    if attribute(formula.attributes, "t") == "dataTable":  # it reads above it and to its left
+        precedents.boxes.append(cells._replace(left=cells.left - 1, top=max(1, cells.top - 1)))
+    return precedents
 
 
 def _dependents(formulas: list[_Formula], changed: list[Box]) -> set[_Place]:
@@ -117,7 +99,7 @@ def _dependents(formulas: list[_Formula], changed: list[Box]) -> set[_Place]:
                 by_columns[box.left, box.right].append(formula)
     stale, seen = set[_Place](), set(pending)
     while pending:
-        for sheet, column, row in _places(pending.pop().cells):
+        for sheet, column, row in _places(pending.pop().source.cells):
             stale.add((sheet, column, row))
             for level in range(_LEVELS):
                 by_columns = readers.get((sheet, level, (row - 1) >> level), {})
@@ -146,45 +128,36 @@ def _places(box: Box) -> Iterator[_Place]:
             yield box.sheet, column, row
 
 
-def _without_results(sheet: str, xml: str, stale: set[_Place]) -> bytes:
-    def cleared(cell: re.Match[str]) -> str:
-        if (sheet, column_index_from_string(cell["column"]), int(cell["row"])) not in stale:
-            return cell[0]
-        start = re.sub(r'\s(?:t|vm)="[^"]*"', "", cell["start"])  # they describe the result
-        return f"{start}>{_RESULT.sub('', cell['body'] or '')}</c>"
-
-    return CELL.sub(cleared, xml).encode()
-
-
-def _remove_chart_caches(
-    book: Package, references: References, changed: list[Box], stale: set[_Place]
-) -> None:
-    """Remove the copies that charts keep of outdated cells, which previews would draw."""
-
-    def cleared(cache: re.Match[str]) -> str:
-        boxes = references.of(html.unescape(cache["text"]), Box("", 1, 1, 1, 1)).boxes
-        return cache["source"] if any(_is_changed(x, changed, stale) for x in boxes) else cache[0]
-
-    for part in book.charts():
-        book.parts[part] = _CHART_CACHE.sub(cleared, book.text(part)).encode()
+def _outdate_copies(
+    book: Package, references: References, changed: list[Box], stale: set[_Place], refreshes: bool
+) -> bool:
+    """Remove the charts' copies of outdated cells; return whether a pivot table keeps its own."""
+    has_old_pivot = False
+    for part, formula in other_formulas(book):
+        if formula.kind not in ("series", "title", "pivot"):
+            continue
+        if not any(_is_changed(x, changed, stale) for x in _precedents(formula, references).boxes):
+            continue
+        if formula.kind == "pivot":
+            cache = formula.node.ownerDocument.documentElement
+            if refreshes:
+                cache.setAttribute("refreshOnLoad", "1")
+                book.touch(part)
+            has_old_pivot |= cache.getAttribute("refreshOnLoad") not in ("1", "true")
+        for node in list(formula.node.parentNode.childNodes):
+            if node.nodeName.endswith("Cache"):
+                node.parentNode.removeChild(node)
+                book.touch(part)
+    return has_old_pivot
 
 
 def _may_be_stale(formula: _Formula, stale: set[_Place], touched_sheets: set[str]) -> bool:
     """Return whether a formula keeps its result, but calculates which cells it reads."""
     precedents = formula.precedents
-    if not formula.has_result or next(_places(formula.cells)) in stale:
+    if not formula.has_result or next(_places(formula.source.cells)) in stale:
         return False
     is_near = precedents.has_offset and any(x.sheet in touched_sheets for x in precedents.boxes)
     return precedents.is_indirect or is_near
-
-
-def _pivot_sources(book: Package, references: References) -> Iterator[Box]:
-    for part in book.linked(BOOK, "pivotCacheDefinition"):
-        for source in book.read(part, "worksheetSource"):
-            if not source.hasAttribute("r:id"):  # which leads to another workbook
-                corner = Box(source.getAttribute("sheet").lower(), 1, 1, 1, 1)
-                cells = source.getAttribute("ref") or source.getAttribute("name")
-                yield from references.of(cells, corner).boxes
 
 
 def _is_changed(box: Box, changed: list[Box], stale: set[_Place]) -> bool:

@@ -1,297 +1,281 @@
 """Puts a table into a sheet of a template, whose formatting stays and extends to new rows.
 
 The table goes below the row that has the most of its column names, or else to A1. Its area is as
-wide as the adjoining headings. All cells above or beside that area stay as they are.
+wide as the adjoining headings. What is above or beside it stays, and what is below it moves. Cells
+with formulas only get their places here, and their text from `ranges`.
 """
 
-import html
 import re
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass, field
 from functools import cache, partial
 from itertools import count
 from typing import Any
 
-from openpyxl.formula.tokenizer import TokenizerError
-from openpyxl.formula.translate import Translator
 from openpyxl.styles.numbers import BUILTIN_FORMATS, is_date_format
-from openpyxl.utils import column_index_from_string, get_column_letter
 
 from vgd_kernel.features.tables.formats.options import listed, quoted
-from vgd_kernel.features.tables.formats.xlsx.notes import Extent
+from vgd_kernel.features.tables.formats.xlsx.areas import move_areas
+from vgd_kernel.features.tables.formats.xlsx.extent import Extent, unfit
+from vgd_kernel.features.tables.formats.xlsx.formulas import Formula, cell_formulas
 from vgd_kernel.features.tables.formats.xlsx.package import (
-    BOOK,
-    CELL,
-    DATA,
-    FORMULA,
-    ROW,
     STYLES,
     UNSUPPORTED,
     Package,
-    attribute,
+    element,
     number_formats,
     style_index,
 )
-from vgd_kernel.features.tables.formats.xlsx.references import LAST_ROW, Box
+from vgd_kernel.features.tables.formats.xlsx.references import LAST_ROW, Box, References
+from vgd_kernel.features.tables.formats.xlsx.samples import Samples
+from vgd_kernel.features.tables.formats.xlsx.worksheet import (
+    Row,
+    Worksheet,
+    attribute,
+    with_formula,
+    with_style,
+    without_result,
+)
 
-_COLUMN = re.compile(r"<col\b[^>]*?(?:/>|>\s*</col>)")
-_RANGE_LISTS = re.compile(r'(\bsqref="|<xm:sqref>|<autoFilter\b[^>]*?\bref=")([^"<]*)')
-_OF_CELLS = re.compile(r"(?s)<(mergeCell|hyperlink)\b[^>]*?(?:/>|>.*?</\1>)")
-_EMPTY_LISTS = re.compile(r"<(mergeCells|hyperlinks)\b[^>]*>\s*</\1>")
-_RANGE = re.compile(r"(\$?[A-Z]+\$?\d+)(?::(\$?[A-Z]+\$?)\d+)?")
-_FILLED = r"<(?:v|is|f)\b"
-_OF_ROW_STATE = re.compile(r'\s(?:r|spans|hidden|collapsed)="[^"]*"')
-
-
-@dataclass(slots=True)
-class _Row:
-    """A row of a sheet: its attributes without its number, and the XML of its cells by column."""
-
-    attributes: str = ""
-    cells: dict[int, str] = field(default_factory=dict)
-
-    def style(self, column: int) -> str:
-        """Return the index of a cell's style; empty for the default."""
-        return attribute(self.cells.get(column, ""), "s").lstrip("0")
-
-    def xml(self, number: int) -> str:
-        cells = "".join(self.cells[column] for column in sorted(self.cells))
-        return f'<row r="{number}"{self.attributes}>{cells}</row>'
+_OF_ROW_STATE = re.compile(r'\s(?:hidden|collapsed)="[^"]*"')
 
 
 class TemplateSheet:
     """A formatted sheet, and the place of a table in it.
 
     Attributes:
-        area: The cells from the header to the last row that had values.
         headings: The text of the header's cells, by column.
         columns: The sheet's column for each of the table's.
+        extent: The place of its present rows, and after `fill` also of the new ones.
     """
 
-    def __init__(self, title: str, xml: str, grid: list[list[str]], names: Sequence[str]) -> None:
-        """Find the place of the columns ``names``; ``grid`` has the text of the sheet's cells."""
-        if not (data := DATA.search(xml)):
+    def __init__(
+        self,
+        book: Package,
+        title: str,
+        grid: list[list[str]],
+        names: Sequence[str],
+        known: Extent | None,
+    ) -> None:
+        """Find the place of the columns ``names``.
+
+        Args:
+            grid: The text of the sheet's cells.
+            known: The extent with which its present rows were written.
+        """
+        self._book, self._title, self._part, self._names = book, title, book.sheets()[title], names
+        self._sheet = book.sheet(self._part)
+        if not self._sheet.is_readable:
             raise ValueError(UNSUPPORTED)
-        self._head, self._tail = xml[: data.start()], xml[data.end() :]
-        self._rows = {int(row[1]): _parsed(row[0]) for row in ROW.finditer(data[1] or "")}
-        self._names = names
+        self._rows = self._sheet.rows
         top, self.headings = _header(grid, names)
-        self._sample = self._rows.get(top + 1, _Row())
-        formulas = {
-            column: f"={html.unescape(formula[1])}"
-            for column in self.headings
-            if (formula := FORMULA.search(self._sample.cells.get(column, ""))) and formula[1]
-        }
-        self.columns = _columns_of(names, self.headings, reserved=formulas)
-        try:
-            self._formulas = {
-                column: Translator(text, f"{get_column_letter(column)}{top + 1}")
-                for column, text in formulas.items()
-                if column not in self.columns
-            }
-        except TokenizerError:
-            raise ValueError(
-                f"a formula in row {top + 1} of the template cannot be filled down. Move it to "
-                "another sheet"
-            ) from None
+        formulas = list(cell_formulas(title, self._sheet))
+        self._place(top, [x for x in formulas if x.cells.top == top + 1])
+        if known:
+            self.extent = known._replace(end=known.last)
+        else:
+            self.extent = Samples(book, title, self._header, self.columns).extent()
+        samples = self.extent.samples(title.lower())
+        self._place(top, [x for x in formulas if x.cells.overlaps(samples)])
+        right = self._header.right  # it has grown if later sample rows have more formulas
+        moved_right = self.extent.moved_right and max(self.extent.moved_right, right)
+        self.extent = self.extent._replace(right=right, moved_right=moved_right)
+        self._formulas = formulas
         self._new_headings = {
             column
             for column, name in zip(self.columns, names, strict=True)
             if _key(self.headings.get(column, "")) != _key(name)
         }
+
+    def _place(self, top: int, formulas: list[Formula]) -> None:
+        """Choose the table's columns, of which only those with its names replace formulas."""
+        taken = {x for each in formulas for x in range(each.cells.left, each.cells.right + 1)}
+        self.columns = _columns_of(self._names, self.headings, taken & self.headings.keys())
         ends = [*self.headings, *self.columns] or [1]
         self._span = range(min(ends), max(ends) + 1)
-        used = (number for number, row in self._rows.items() if self._has(row, _FILLED))
-        self.area = Box(title.lower(), min(ends), top, max(ends), max([top, *used]))
-        self._last = self.area.bottom
+        self._header = Box(self._title.lower(), min(ends), top, max(ends), top)
 
-    def _has(self, row: _Row, pattern: str) -> bool:
-        return any(re.search(pattern, row.cells.get(column, "")) for column in self._span)
-
-    def fill(
-        self, book: Package, part: str, fresh: str, formatted: Collection[str], *, appends: bool
-    ) -> tuple[Box, list[str]]:
-        """Store the sheet with a table as a part; return the changed cells, and warnings.
+    def fill(self, fresh: Worksheet, formatted: Collection[str], *, appends: bool) -> list[Box]:
+        """Write a table into the sheet, and return the changed cells.
 
         Args:
-            fresh: The table as a plain sheet, with the styles of ``book``.
+            fresh: The table as a plain sheet, with the styles of the workbook.
             formatted: The columns whose number format there overrides the template's.
 
         Raises:
             ValueError: The table does not fit the sheet.
+            RefusalError: A part of the template cannot be kept right.
         """
-        header, *body = [row[0] for row in ROW.finditer(fresh)] or [""]
-        area, style_of = self.area, cache(partial(_merged_style, book))
-        first = area.bottom + 1 if appends else area.top + 1
-        last = first + len(body) - 1
-        if last > LAST_ROW:
+        header, *body = [*fresh.rows.values()] or [Row()]
+        top, end = self.extent.top, self.extent.end
+        sample = self._rows.get(top + 1, Row())
+        has_rows = end > top + 1 or bool({*sample.kinds(self._span).values()} - {"formula"})
+        first = end + 1 if appends and has_rows else top + 1
+        self.extent = extent = self.extent._replace(last=max(top + 1, first + len(body) - 1))
+        lowest = max(self._rows) + extent.last - end if extent.moved_left else extent.last
+        if lowest > LAST_ROW:
             raise ValueError(f"the sheet would exceed {LAST_ROW:,} rows. Use Parquet or CSV")
-        if appends and area.bottom > area.top and self._new_headings:
+        if appends and has_rows and self._new_headings:
             raise ValueError(
                 f"it has the columns {listed([*self.headings.values()])}, but the table has "
                 f'{listed([*self._names])}. Match them with "select columns"'
             )
-        self._resize_tables(book, part, last)
-        lost = [] if appends else self._lost_formulas()
-        self._write_header(_parsed(header))
-        defaults = {x: self._sample.style(x) or self._column_style(x) for x in self._span}
-        overrides = {
-            x for x, name in zip(self.columns, self._names, strict=True) if name in formatted
-        }
-        rows = {number: row.xml(number) for number, row in self._rows.items() if number < first}
-        for number, xml in enumerate(body, first):
-            old = self._rows.get(number, _Row(self._sample.attributes))
-            model = self._sample if number in lost else old  # a total row is no model for data
-            row = _Row(_OF_ROW_STATE.sub("", model.attributes), self._beside(old))
-            cells = {self.columns[x - 1]: cell for x, cell in _parsed(xml).cells.items()}
-            for column in self._span:
-                cell = cells.get(column) or self._formula_cell(column, number)
-                style = model.style(column) or defaults[column]
-                style = style_of(style, attribute(cell, "s"), column in overrides)
-                row.cells[column] = _placed(cell, column, number, style)
-            rows[number] = row.xml(number)
-        for number, old in self._rows.items():
-            if number > last and (cells := old.cells if appends else self._beside(old)):
-                rows[number] = _Row(old.attributes, cells).xml(number)
-        head = self._new_head(fresh)
-        data = "".join(rows[number] for number in sorted(rows))
-        tail = self._new_tail(first, last)
-        book.parts[part] = f"{head}<sheetData>{data}</sheetData>{tail}".encode()
-        text = (
-            f"The template's formulas in row {', '.join(map(str, lost[:8]))} were replaced by "
-            "the table. Move them above it, beside it or to another sheet."
-        )
-        self._last = last
-        changed = area._replace(top=first if appends else area.top, bottom=LAST_ROW)
-        return changed, [text] if lost else []
+        self._refuse_other_tables()
+        self._refuse_broken_formulas(first)
+        calculated = self._calculated_cells()
+        self._write_header(header, fresh)
+        sample = Row(sample.attributes, dict(sample.cells))
+        self._move_rows_below()
+        if body or not appends:
+            self._write_rows(body or [Row()], first, sample, calculated if body else {}, formatted)
+        move_areas(self._book, self._title, extent, first)
+        self._sheet.is_changed = self._sheet.has_formulas = True
+        return extent.changed(self._title.lower(), first if appends else top)
 
-    def extent(self) -> Extent:
-        """Return the place of the table after `fill`. Like an Excel table, it keeps one row."""
-        area, first = self.area, self.area.top + 1
-        total = min(self._lost_formulas(), default=LAST_ROW)
-        above = (x for x, row in self._rows.items() if x < total and self._has(row, _FILLED))
-        ends = {max(first, area.bottom), max([first, *above])}
-        return Extent(area.left, area.top, area.right, sorted(ends), max(first, self._last))
-
-    def extend_print_area(self, book: Package, original: Package) -> None:
-        """Let the print area and the filter's name include the rows that `fill` has added."""
-        own = self._built_in_names(book.find(BOOK, "definedName"), book)
-        for name, model in self._built_in_names(
-            original.read(BOOK, "definedName"), original
-        ).items():
-            if name in own:
-                own[name].firstChild.data = re.sub(
-                    r"(?<=!)[$A-Z\d:]+(?=,|$)",
-                    lambda cells: self._extended(cells[0], self._last),
-                    model.firstChild.data,
-                )
-
-    def _built_in_names(self, names: list[Any], book: Package) -> dict[str, Any]:
-        scope = str([title.lower() for title in book.sheets()].index(self.area.sheet))
-        own = {x.getAttribute("name"): x for x in names if x.getAttribute("localSheetId") == scope}
-        return {name: x for name, x in own.items() if name.startswith("_xlnm.") and x.firstChild}
-
-    def _resize_tables(self, book: Package, part: str, last: int) -> None:
-        """Let the Excel tables of the area end at the last row."""
-        for link in book.linked(part, "table"):
-            (table,) = book.read(link, "table")
-            cells = Box.of(self.area.sheet, table.getAttribute("ref"))
-            if not cells.overlaps(self.area._replace(bottom=max(last, self.area.bottom))):
-                continue
+    def _refuse_other_tables(self) -> None:
+        """Raise `RefusalError` if an Excel table in the table's place has another header."""
+        area = self._header._replace(bottom=self.extent.end)
+        for link in self._book.linked(self._part, "table"):
+            (table,) = self._book.read(link, "table")
+            cells = Box.of(area.sheet, table.getAttribute("ref"))
             is_renamed = any(cells.left <= x <= cells.right for x in self._new_headings)
-            if (
-                is_renamed
-                or cells.top != self.area.top
-                or int(table.getAttribute("totalsRowCount") or 0)
-            ):
-                raise ValueError(
-                    f"the Excel table {quoted(table.getAttribute('displayName'))} of the template "
-                    "has other headings or a total row. Give it the names of the columns, and move "
-                    "totals above it"
-                )
-            for each in (*book.find(link, "table"), *book.find(link, "autoFilter")):
-                end = str(max(last, cells.top + 1))
-                each.setAttribute("ref", re.sub(r"\d+$", end, each.getAttribute("ref")))
+            if cells.overlaps(area) and (is_renamed or cells.top != area.top):
+                name = f"the Excel table {quoted(table.getAttribute('displayName'))}"
+                raise unfit(name, "has other headings. Give it the names of the columns.")
 
-    def _extended(self, ranges: str, last: int) -> str:
-        """Let the ranges that cover the template's rows end at a later row."""
+    def _refuse_broken_formulas(self, first: int) -> None:
+        """Raise `RefusalError` if the rows from ``first`` on would destroy a formula's meaning."""
+        samples, references = self.extent.samples(self._header.sheet), References(self._book)
+        for formula in self._formulas:
+            cells, is_sample = formula.cells, formula.cells.overlaps(samples)
+            written = [x in self.columns for x in range(cells.left, cells.right + 1)]
+            is_whole = cells.top == cells.bottom or cells[2::2] == samples[2::2]
+            is_cut = not (samples.contains(cells) and is_whole) or any(written) != all(written)
+            if is_cut if is_sample else self.extent.tears(cells):
+                problem = "is an array formula that the table would cut apart."
+                raise unfit(formula.label, f"{problem} Let it cover one sample row, or all.")
+            if not (is_sample and written[0] and cells.top >= first):
+                continue
+            if self.headings and cells.left not in self.headings:
+                name = quoted(self._names[self.columns.index(cells.left)])
+                problem = f"has a formula where the column {name} would go."
+                raise unfit(formula.label, f"{problem} Give that column a heading, or drop it.")
+            column = cells._replace(top=samples.top, bottom=LAST_ROW)
+            boxes = references.of(formula.text, cells).boxes
+            if any(column.contains(x) and x.top < x.bottom for x in boxes):
+                problem = "sums up its column among the sample rows."
+                raise unfit(formula.label, f"{problem} Move it above the header or below them.")
 
-        def longer(cells: re.Match[str]) -> str:
-            box = Box.of(self.area.sheet, cells[0])
-            covers = box.top <= below.top and box.overlaps(below)
-            if not (covers and self.area.bottom <= box.bottom < last):
-                return cells[0]
-            return f"{cells[1]}:{cells[2] or cells[1].rstrip('0123456789')}{last}"
+    def _calculated_cells(self) -> dict[tuple[int, int], str]:
+        """Return the cells of the columns that the table lacks, by column and row.
 
-        below = self.area._replace(top=self.area.top + 1, bottom=LAST_ROW)
-        return _RANGE.sub(longer, ranges)
+        Each sample row keeps its formula, or else gets that of the row above, as do all new rows.
+        Values above a column's first formula stay, such as an opening balance.
+        """
+        samples, sources = self.extent.samples(self._header.sheet), dict[int, dict[int, Box]]()
+        for cells in (x.cells for x in self._formulas):
+            if samples.contains(cells) and cells.left not in self.columns:
+                sources.setdefault(cells.left, {})[cells.top] = cells
+        calculated = {}
+        for column, formulas in sources.items():
+            following = None
+            for number in range(samples.top, self.extent.last + 1):
+                cell = self._rows[number].cells.get(column, "") if number in self._rows else ""
+                if own := formulas.get(number):
+                    cell = with_formula(without_result(cell), "<f/>")
+                    following = cell if own.top == own.bottom else ""
+                elif following is not None:
+                    cell = following
+                calculated[column, number] = cell
+        return calculated
 
-    def _new_head(self, fresh: str) -> str:
-        """Return the settings before the cells, with fitted widths for the added columns."""
-        head = re.sub(r"<dimension\b[^>]*>(?:</dimension>)?", "", self._head)
-        tags = _COLUMN.findall(head)
-        for column, fitted in zip(self.columns, _COLUMN.findall(fresh), strict=True):
-            if column in self._new_headings and not self._column_tag(column):
-                width = attribute(fitted, "width")
-                tags.append(f'<col min="{column}" max="{column}" width="{width}" customWidth="1"/>')
-        tags.sort(key=lambda tag: int(attribute(tag, "min")))
-        head = re.sub(r"(?s)<cols>.*</cols>", "", head)
-        return f"{head}<cols>{''.join(tags)}</cols>" if tags else head
+    def _move_rows_below(self) -> None:
+        """Move what is below the samples, and clear the sample rows that are left over."""
+        extent, rows, moved = self.extent, self._rows, dict[int, Row]()
+        columns = range(extent.moved_left, extent.moved_right + 1)
+        for number in [x for x in rows if x > min(extent.end, extent.last)]:
+            row = rows[number]
+            if not extent.moved_left and number > extent.end:
+                continue  # rows that are only formatted are the model of the new ones
+            leaving = [x for x in row.cells if x in columns or x in self._span]
+            taken = Row(row.attributes, {x: row.cells.pop(x) for x in leaving})
+            if number > extent.end:
+                moved[number + extent.last - extent.end] = taken
+            if not row.cells:
+                del rows[number]
+        for number, row in moved.items():
+            row.cells |= rows[number].cells if number in rows else {}
+            rows[number] = row
 
-    def _new_tail(self, first: int, last: int) -> str:
-        """Return the settings after the cells, with the ranges of the new rows."""
-        written = self.area._replace(top=first, bottom=max(last, self.area.bottom))
+    def _write_rows(
+        self,
+        body: list[Row],
+        first: int,
+        sample: Row,
+        calculated: dict[tuple[int, int], str],
+        formatted: Collection[str],
+    ) -> None:
+        style_of = cache(partial(_merged_style, self._book))
+        defaults = {x: sample.style(x) or self._column_style(x) for x in self._span}
+        positions = {column: position for position, column in enumerate(self.columns, 1)}
+        overrides = {x for x, at in positions.items() if self._names[at - 1] in formatted}
+        moved = range(self.extent.moved_left, self.extent.moved_right + 1)
+        margins = {
+            x: cell for x, cell in sample.cells.items() if x in moved and x not in self._span
+        }
+        for number, values in enumerate(body, first):
+            row = self._rows.setdefault(number, Row())
+            row.cells = margins | row.cells
+            is_formatted = any(column in row.cells for column in self._span)
+            attributes = row.attributes if is_formatted else sample.attributes or row.attributes
+            row.attributes = _OF_ROW_STATE.sub("", attributes)
+            for column in self._span:
+                style = (is_formatted and row.style(column)) or defaults[column]
+                if cell := values.cells.pop(positions.get(column, 0), ""):
+                    style = style_of(style, attribute(cell, "s"), column in overrides)
+                else:
+                    cell = calculated.get((column, number), "")
+                if cell or style:
+                    row.cells[column] = with_style(cell or "<c/>", style)
+                else:
+                    row.cells.pop(column, None)
 
-        def unless_written(item: re.Match[str]) -> str:
-            cells = Box.of(written.sheet, attribute(item[0], "ref"))
-            return "" if cells.overlaps(written) else item[0]
-
-        tail = _EMPTY_LISTS.sub("", _OF_CELLS.sub(unless_written, self._tail))
-        tail = re.sub(r'(<mergeCells) count="\d+"', r"\1", tail)
-        return _RANGE_LISTS.sub(lambda ranges: ranges[1] + self._extended(ranges[2], last), tail)
-
-    def _write_header(self, header: _Row) -> None:
-        row = self._rows.setdefault(self.area.top, _Row())
+    def _write_header(self, header: Row, fresh: Worksheet) -> None:
+        """Write the headings that the sheet lacks, and fit the widths of the added columns."""
+        row = self._rows.setdefault(self.extent.top, Row())
+        widths = re.findall(r'<col [^>]*?\bwidth="([^"]*)"', fresh.frame)
         for position, column in enumerate(self.columns, 1):
-            if column in self._new_headings:
-                cell = header.cells[position]
-                style = row.style(column) or row.style(column - 1) or attribute(cell, "s")
-                row.cells[column] = _placed(cell, column, self.area.top, style)
+            if column not in self._new_headings:
+                continue
+            cell = header.cells[position]
+            style = row.style(column) or row.style(column - 1) or attribute(cell, "s")
+            row.cells[column] = with_style(cell, style)
+            if not self._column(column):
+                (data,) = self._book.find(self._part, "sheetData")
+                columns = self._book.find(self._part, "cols") or [
+                    element(data.parentNode, "cols", data)
+                ]
+                later = (
+                    x
+                    for x in self._book.find(self._part, "col")
+                    if int(x.getAttribute("min")) > column
+                )
+                size = {
+                    "min": column,
+                    "max": column,
+                    "width": widths[position - 1],
+                    "customWidth": 1,
+                }
+                element(columns[0], "col", next(later, None), **size)
 
-    def _beside(self, row: _Row) -> dict[int, str]:
-        return {column: cell for column, cell in row.cells.items() if column not in self._span}
-
-    def _column_tag(self, column: int) -> str:
-        """Return the element with the width and style of a column; empty if it has none."""
-        for tag in _COLUMN.findall(self._head):
-            if int(attribute(tag, "min")) <= column <= int(attribute(tag, "max")):
-                return str(tag)
-        return ""
+    def _column(self, column: int) -> Any:
+        """Return the element with the width and style of a column, if it has one."""
+        for each in self._book.read(self._part, "col"):
+            if int(each.getAttribute("min")) <= column <= int(each.getAttribute("max")):
+                return each
+        return None
 
     def _column_style(self, column: int) -> str:
-        return attribute(self._column_tag(column), "style").lstrip("0")
-
-    def _formula_cell(self, column: int, row: int) -> str:
-        """Return the cell of a column that the table lacks: the template's formula, or nothing."""
-        if column not in self._formulas:
-            return "<c/>"
-        formula = self._formulas[column].translate_formula(f"{get_column_letter(column)}{row}")
-        return f"<c><f>{html.escape(formula[1:], quote=False)}</f></c>"
-
-    def _lost_formulas(self) -> list[int]:
-        """Return the rows with a formula in a column whose first row has none, such as a total."""
-        plain = [x for x in self._span if not FORMULA.search(self._sample.cells.get(x, ""))]
-        return [
-            number
-            for number, row in self._rows.items()
-            if number > self.area.top and any(FORMULA.search(row.cells.get(x, "")) for x in plain)
-        ]
-
-
-def _parsed(row: str) -> _Row:
-    attributes = re.sub(r'\s(?:r|spans)="[^"]*"', "", row.partition(">")[0][4:].rstrip("/"))
-    cells = {column_index_from_string(cell["column"]): cell[0] for cell in CELL.finditer(row)}
-    return _Row(attributes, cells)
+        return str(own.getAttribute("style")).lstrip("0") if (own := self._column(column)) else ""
 
 
 def _key(heading: str) -> str:
@@ -321,15 +305,6 @@ def _columns_of(
     matches = [by_key.pop(_key(name), 0) for name in names]
     free = (x for x in count(min(headings, default=1)) if x not in matches and x not in reserved)
     return [column or next(free) for column in matches]
-
-
-def _placed(cell: str, column: int, row: int, style: str) -> str:
-    """Return a cell at another place and with another style."""
-    if cell == "<c/>" and not style:
-        return ""
-    start, end, rest = cell.partition(">")
-    others = re.sub(r'\s[rs]="[^"]*"', "", start[2:])
-    return f'<c r="{get_column_letter(column)}{row}" s="{style or 0}"{others}{end}{rest}'
 
 
 def _merged_style(book: Package, template: str, own: str, overrides: bool) -> str:
