@@ -1,0 +1,158 @@
+"""The grid's commands on a file with decimal commas: notation, remedies, joins and the focus."""
+
+import json
+import re
+
+import pytest
+from lab_driver import Lab, listed, open_canvas, open_lab, picture, tidy, write_notebook
+from playwright.sync_api import Page, expect
+from test_cleaning import User
+from test_docking import STORED_LAYOUT
+from test_renamed_flow import FIRST_CELL
+from waiting import wait_until
+
+pytestmark = [pytest.mark.e2e, pytest.mark.shared]
+
+ORDERS = """Item;Weight;Price;Status
+P1;1,5;1.200;open
+P2;2,25;2.500;sent
+P2;1500,5;offen;sent
+P3;3,5;980;open
+P9;4,5;12.000;sent
+"""
+
+
+def open_orders(page: Page, lab: Lab, name: str) -> User:
+    (lab.root / f"{name}.csv").write_text(ORDERS)
+    page.set_viewport_size({"width": 1440, "height": 900})
+    tidy(page, lab)
+    open_lab(page, lab)
+    listed(page, f"{name}.csv").click(button="right")
+    page.get_by_role("menuitem", name="Open in a Flow").click()
+    expect(page.get_by_test_id("data-size")).to_have_text("5 rows × 4 columns", timeout=120_000)
+    return User(page)
+
+
+def code_of(page: Page) -> str:
+    return page.evaluate(f"{FIRST_CELL}.source")
+
+
+def save(page: Page) -> None:
+    """Press Ctrl+S, wherever the focus is, and wait until JupyterLab has saved."""
+    with page.expect_console_message(lambda message: message.text == "saved by key"):
+        page.keyboard.press("ControlOrMeta+s")
+
+
+def report_saves(page: Page) -> None:
+    page.evaluate("""() => window.jupyterapp.commands.commandExecuted.connect((_, { id, result }) => {
+        if (/:save/.test(id)) result.then(() => console.log('saved by key'));
+    })""")
+
+
+def test_a_remedy_becomes_code(lab: Lab, page: Page) -> None:
+    (lab.root / "grid-remedy.csv").write_text(ORDERS)
+    cell = """from vgd_kernel import Flow
+
+flow = Flow("remedy")
+flow.read_table("grid-remedy.csv", types={"Price": "number"}, on_misfit="fail", id="read")
+flow"""
+    editor = open_canvas(page, lab, write_notebook(lab, "grid-remedy.ipynb", cell), "read")
+    find = editor.get_by_test_id
+    find("node-read").click()
+    find("refused-rows").click()
+    expect(find("data-size")).to_have_text("1 row × 4 columns")
+    picture(page, "commands-remedies")
+    page.get_by_role("button", name="Continue with a warning").click()
+    expect(find("data-size")).to_have_text("5 rows × 4 columns")
+    assert 'on_misfit="fail"' not in code_of(page)
+
+
+def test_a_join_starts_from_its_column_and_a_reload_hides_no_change(lab: Lab, page: Page) -> None:
+    (lab.root / "grid-items.csv").write_text("SKU,Status\nP1,new\nP2,old\nP3,new\n")
+    user, find = open_orders(page, lab, "grid-orders"), page.get_by_test_id
+    expect(page.get_by_role("gridcell", name="1,500.5")).to_be_visible()
+
+    # 1. The join starts from the clicked column, and ignores the common one.
+    listed(page, "grid-items.csv").hover()
+    page.mouse.down()
+    stage = find("stage").bounding_box()
+    assert stage
+    page.mouse.move(stage["x"] + stage["width"] - 100, stage["y"] + 100, steps=10)
+    page.mouse.up()
+    expect(find("data-size")).to_have_text("3 rows × 2 columns")
+    find("form-done").click()
+    page.locator(".vgd-node", has_text="grid-orders.csv").click()
+    expect(find("data-size")).to_have_text("5 rows × 4 columns")
+    user.choose("Item", "Join with", "grid-items.csv")
+    expect(find("table-size")).to_contain_text("5 rows, 1 without a match")
+    picture(page, "commands-join")
+    find("form-done").click()
+    find("tool-run").click()
+    expect(find("highlighted-nodes")).to_have_text("1 without a match")
+    picture(page, "commands-counts")
+    assert 'on={"Item": "SKU"}' in code_of(page)
+
+    # 2. After a reload, the canvas still says that the code has changed.
+    page.evaluate(f"{FIRST_CELL}.updateSource(0, 0, '1\\n')")
+    expect(find("banner")).to_contain_text("behind the code")
+    wait_until(lambda: "vgd-dock:grid-orders" in page.evaluate(STORED_LAYOUT), "the stored layout")
+    page.reload()
+    expect(find("banner")).to_contain_text("behind the code")
+
+
+def test_a_flow_file_has_remedies_and_asks_for_a_doubtful_notation(lab: Lab, page: Page) -> None:
+    (lab.root / "grid-doubt.csv").write_text("Item;Qty;Price\nA;1;1.200\nB;x;offen\nC;3;12.000\n")
+    read = {"id": "read", "type": "read table", "path": "grid-doubt.csv", "wires": [[]]}
+    read |= {"types": [{"column": "Qty", "type": "number"}], "onMisfit": "fail"}
+    flow = [{"id": "t", "type": "tab"}, read | {"z": "t", "x": 160, "y": 80}]
+    (lab.root / "grid-doubt.flow.json").write_text(json.dumps(flow))
+    open_lab(page, lab, "grid-doubt.flow.json")
+    user, find = User(page), page.get_by_test_id
+    report_saves(page)
+    find("tool-run").click()
+    find("failed-nodes").click(timeout=120_000)
+    expect(find("refused-rows")).to_have_text("Show 1 row")
+    picture(page, "commands-file-remedies")
+    page.get_by_role("button", name="Continue with a warning").click()
+    user.choose("Price", "Change type", "To number")
+    comma = page.get_by_role("button", name="Decimal comma: 1.200 is 1200, 12.000 is 12000")
+    expect(comma).to_be_enabled()
+    picture(page, "commands-readings")
+    comma.click()
+    page.get_by_role("gridcell", name=re.compile(r"^12,?000")).click()
+    save(page)
+
+
+def test_save_undo_and_redo_work_after_every_command(lab: Lab, page: Page) -> None:
+    user, find = open_orders(page, lab, "grid-keys"), page.get_by_test_id
+    report_saves(page)
+    before = code_of(page)
+    nodes = page.locator(".react-flow__node")
+    user.choose("Status")
+    items = find("column-menu").get_by_role("menuitem")
+    labels = [text.strip() for text in items.all_inner_texts()]
+    page.keyboard.press("Escape")
+    assert len(labels) > 15
+    for label in labels[: labels.index("Statistics")]:
+        user.choose("Price" if label == "Change type" else "Status", label)
+        if items.count():
+            items.and_(page.locator("[role=menu] [role=menu] *")).first.click()
+        expect(nodes).to_have_count(2)
+        if find("form-cancel").count():
+            find("form-cancel").click()
+        else:
+            expect(find("data-stale")).to_have_count(0)
+            save(page)
+            for key, count in (("z", 1), ("Shift+z", 2), ("z", 1)):
+                page.keyboard.press(f"ControlOrMeta+{key}")
+                expect(nodes).to_have_count(count)
+        expect(find("data-size")).to_have_text("5 rows × 4 columns")
+        save(page)
+        wait_until(lambda: code_of(page) == before, f"the undo of {label}")
+
+    user.choose("Status", "Change type", "To number")  # it fails, so its form opens
+    find("form-cancel").click()
+    expect(nodes).to_have_count(1)
+    user.choose("Price", "Change type", "To number")
+    expect(page.get_by_role("gridcell", name=re.compile(r"^12,?000"))).to_be_visible()
+    assert 'rule.to_number("Price", decimal=",")' in code_of(page)
