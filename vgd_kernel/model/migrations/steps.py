@@ -37,29 +37,6 @@ def _without_episodes(entry: Fields, flow: Mapping[str, Fields]) -> Fields:
     return {}
 
 
-def _staging_table(entry: Fields, flow: Mapping[str, Fields]) -> Fields:
-    """Let an increment still replace a table that SQL follows, which moves its rows on."""
-    if entry.get("if_exists") != "replace" or not any(x.get("since") for x in flow.values()):
-        return {}
-    reached, ids = [entry], {entry.get("id")}
-    for node in reached:
-        following = [id for port in _listed(node.get("wires")) for id in _listed(port)]
-        if node.get("type") in ("link out", "link call"):
-            following += _listed(node.get("links"))
-        following += (id for id, x in flow.items() if node.get("type") == f"subflow:{x.get('z')}")
-        following += (id for id, x in flow.items() if x.get("type") == f"subflow:{node.get('z')}")
-        for id in following:
-            if isinstance(id, str) and id in flow and id not in ids and not flow[id].get("d"):
-                ids.add(id)
-                reached.append(flow[id])
-    is_staging = any(node.get("type") == "sql" for node in reached[1:])
-    return {"replace_with_increment": True} if is_staging else {}
-
-
-def _listed(value: Any) -> list[Any]:
-    return value if isinstance(value, list) else []
-
-
 _WITH_FORMULAS = (
     "add column", "filter rows", "group rows", "pivot table", "resample", "sort rows", "window",
 )  # fmt: skip
@@ -67,7 +44,7 @@ _WITH_FORMULAS = (
 MIGRATIONS = (
     Migration(1, "anomaly", rewrite=_without_episodes),
     Migration(1, "add column", {"more": []}),
-    *(Migration(2, type, rewrite="dates_with_times") for type in _WITH_FORMULAS),
+    *(Migration(2, name, rewrite="dates_with_times") for name in _WITH_FORMULAS),
     Migration(2, "append tables", rewrite="present_order", undigested=("order",)),
     Migration(1, "ask a person", {"public": False, "outputs": 1}),
     Migration(1, "chat model", {"api": ""}),
@@ -129,7 +106,7 @@ MIGRATIONS = (
             "allow_mass_deletion": False,
         },
     ),
-    Migration(2, "sql", rewrite=_staging_table),
+    Migration(2, "sql", rewrite="staging_table"),
     Migration(1, "structured output", {"code": "", "sandbox": ""}),
     Migration(1, "window", {"expression": "", "descending": True, "keyFormulas": []}),
     Migration(
