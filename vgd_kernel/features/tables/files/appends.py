@@ -14,7 +14,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from vgd_kernel.features.tables.formats.options import TableError
-from vgd_kernel.features.tables.row_hashes import row_hashes
 from vgd_kernel.model import Context, Message, Node, Receive
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.files import file_stamp
@@ -249,4 +248,6 @@ class _Target:
 
 
 def _digest(frame: pd.DataFrame) -> str:
+    from vgd_kernel.features.tables.row_hashes import row_hashes  # only a job needs it
+
     return hashlib.sha256(repr(list(frame)).encode() + row_hashes(frame).tobytes()).hexdigest()

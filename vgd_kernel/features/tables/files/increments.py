@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.features.tables.empty_lists import is_blank
 from vgd_kernel.features.tables.flow_checks import KEEP_INCREMENTS, apis_written_by
 from vgd_kernel.features.tables.formats.options import Options, TableError
-from vgd_kernel.features.tables.incremental.replacements import Replacements
 from vgd_kernel.model import Context
 from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.security.guard import guard_of
@@ -25,7 +24,6 @@ class ApiFiles:
 
     def __init__(self, node: WriteTable, ctx: Context) -> None:
         self._node, self._ctx = node, platform(ctx)
-        self._replacements = Replacements(ctx)
 
     @cached_property
     def apis(self) -> list[Any]:
@@ -49,10 +47,13 @@ class ApiFiles:
             return False  # other programs cannot read Parquet without columns
         if self._node.keeps_rows or not any(api.since for api in self.apis):
             return True
-        if not self._replacements.must_be_new(name):
+        from vgd_kernel.features.tables.incremental.replacements import Replacements  # heavy
+
+        replacements = Replacements(self._ctx)
+        if not replacements.must_be_new(name):
             return True
         if not self._exists(name):
-            self._replacements.claim(name)
+            replacements.claim(name)
             return True
         if is_loaded and hasattr(table, "__len__") and not len(table):
             return False

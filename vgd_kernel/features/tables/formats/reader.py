@@ -27,7 +27,6 @@ from vgd_kernel.features.tables.formats.options import (
     quoted,
 )
 from vgd_kernel.features.tables.formats.parts import Part, files_of, naming, read_source
-from vgd_kernel.features.tables.formats.reconciling import reconcile
 from vgd_kernel.features.tables.formats.sources import Source, sources_of, without_secrets
 from vgd_kernel.features.tables.refusal import RefusalError
 from vgd_kernel.features.tables.steps.unreadable import notation_remedies
@@ -94,7 +93,11 @@ def _read_all(sources: Iterator[Source], options: Options, *, merges_similar: bo
             parts += _with_similar(source, sources, parts[-1], options)
         else:
             parts += _read_alone(source, options)
-    return reconcile(parts, options) if len(parts) > 1 else parts
+    if len(parts) < 2:
+        return parts
+    from vgd_kernel.features.tables.formats.reconciling import reconcile  # heavy
+
+    return reconcile(parts, options)
 
 
 def _read_alone(source: Source, options: Options) -> list[Part]:

@@ -29,6 +29,9 @@ TOTAL_WORD = (
     r"zwischensumme|ergebnis|total g[eé]n[eé]ral|totale|totaal|somme|suma|summa|razem|celkem|"
     r"итого|всего|合计|合計|总计)"
 )
+TOTAL_LABEL = rf"(?i)^[\s*=-]*{TOTAL_WORD}(?:[ :(*].*)?$|[ -]{TOTAL_WORD}[\s:*]*$"
+"""Matches "Total", "Total for North" and "North Total"."""
+
 TOTAL = rf"(?i)^\W*{TOTAL_WORD}(?:[ :(].{{0,24}})?$"
 """Matches the label of a total row."""
 

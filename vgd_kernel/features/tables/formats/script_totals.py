@@ -9,11 +9,8 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from vgd_kernel.features.tables.formats.script_reading import TOTAL_WORD, row_text
+from vgd_kernel.features.tables.formats.script_reading import TOTAL_LABEL, TOTAL_WORD, row_text
 from vgd_kernel.features.tables.pandas_helpers.notation import number_text
-
-TOTAL_LABEL = rf"(?i)^[\s*=-]*{TOTAL_WORD}(?:[ :(*].*)?$|[ -]{TOTAL_WORD}[\s:*]*$"
-"""Matches "Total", "Total for North" and "North Total"."""
 
 
 def total_labels(cells: pd.DataFrame) -> pd.DataFrame:

@@ -42,7 +42,7 @@ from vgd_kernel.features.tables.formats.missing_values import has_quoted_marker,
 from vgd_kernel.features.tables.formats.numbers import matches
 from vgd_kernel.features.tables.formats.options import Options, Reading, TableError
 from vgd_kernel.features.tables.formats.parts import Part
-from vgd_kernel.features.tables.formats.script_totals import TOTAL_LABEL
+from vgd_kernel.features.tables.formats.script_reading import TOTAL_LABEL
 from vgd_kernel.features.tables.formats.separators import USUAL
 from vgd_kernel.features.tables.formats.shared_types import Piece, any_by_file, pieces_of
 from vgd_kernel.features.tables.formats.sources import Source, suffix_of

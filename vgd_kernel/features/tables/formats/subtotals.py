@@ -18,8 +18,7 @@ from vgd_kernel.features.tables.formats.options import (
     quoted,
     row_numbers,
 )
-from vgd_kernel.features.tables.formats.script_reading import TOTAL_WORD
-from vgd_kernel.features.tables.formats.script_totals import TOTAL_LABEL, find_totals
+from vgd_kernel.features.tables.formats.script_reading import TOTAL_LABEL, TOTAL_WORD
 from vgd_kernel.features.tables.formats.string_bytes import may_match
 from vgd_kernel.features.tables.formats.totals import wrong_total
 from vgd_kernel.features.tables.refusal import SHOWN_ROWS
@@ -41,6 +40,8 @@ def skip_subtotals(cells: Cells, options: Options, reading: Reading) -> None:
     has_labels = any(has_total_label(column.texts) for column in cells.columns)
     if not has_labels and not any(" " in text_of(cell).strip() for cell in withheld):
         return
+    from vgd_kernel.features.tables.formats.script_totals import find_totals  # heavy
+
     frame = pd.DataFrame(
         {
             column.name: _series(column, withheld[at : at + 1] or [""] if withheld else ())
