@@ -261,8 +261,9 @@ def correct_a_day_and_kill_after_pandas_has_appended(warehouse):
 
 
 def read_a_part(warehouse):
-    warehouse.api.orders = [order(id) for id in range(1, 6)]
-    warehouse.api.script[3] = [(200, {}, {"orders": [], "total": 5})]
+    api = warehouse.api
+    api.size, api.orders = 10, [order(id) for id in range(1, 6)]
+    api.script[1] = [(200, {}, {"orders": api.orders[:3], "total": 5})]
     warehouse.run("stock", 13)
     assert warehouse.check()["stock"] == "stale"
 
