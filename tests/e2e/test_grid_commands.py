@@ -44,8 +44,8 @@ def save(page: Page) -> None:
 
 
 def report_saves(page: Page) -> None:
-    page.evaluate("""() => window.jupyterapp.commands.commandExecuted.connect((_, { id, result }) => {
-        if (/:save/.test(id)) result.then(() => console.log('saved by key'));
+    page.evaluate("""() => window.jupyterapp.commands.commandExecuted.connect((_, command) => {
+        if (/:save/.test(command.id)) command.result.then(() => console.log('saved by key'));
     })""")
 
 

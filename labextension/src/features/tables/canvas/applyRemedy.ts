@@ -60,7 +60,7 @@ async function withColumn({ host }: Scope, nodes: string[], column: string): Pro
     const ref = data?.outputs[0]?.messages.at(-1)?.ref;
     if (!ref) return true;
     const { columns } = fieldsOf(await host.ask('data.table', { node, ref }));
-    return (columns as unknown as TableColumn[]).some(({ name }) => name === column);
+    return (columns as TableColumn[]).some(({ name }) => name === column);
   };
   const answers = await Promise.all(ids.map(node => mayHaveColumn(node).catch(() => true)));
   return answers.includes(true) ? ids.filter((_, at) => answers[at]) : ids;
