@@ -111,6 +111,7 @@ def test_a_job_does_the_rest_and_fails_with_the_reason(
 def test_a_run_has_the_warning_of_a_table_step(tmp_path: Path) -> None:
     (tmp_path / "a.csv").write_text("n\n1\n2\nx\n")
     fields = {"path": str(tmp_path / "a.csv"), "types": [{"column": "n", "type": "number"}]}
+    fields |= {"onMisfit": "warn", "vgdVersion": 2}
     read = {"id": "read", "type": "read table", "z": "t2", "wires": [[]], **fields}
     flow = write(tmp_path / "a.flow.json", read)
     task = {"folder": str(tmp_path), "parameters": {}, "target": str(flow)}
