@@ -8,6 +8,7 @@ from polars_oracle import assert_as_polars, assert_steps_as_polars, random_table
 from table_calls import calculated
 
 from vgd_kernel import col
+from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.errors import ExpressionError
 
 NUMERALS = ["12", "+3", "-0", "007", " 4", "1.0", "1_0", "", "ff", "9" * 20, "٣", None]
@@ -176,8 +177,10 @@ def test_dates_count_as_iso_text_with_a_warning():
     assert "str functions see them as 2024-01-31" in warning
 
 
-def test_a_missing_group_is_reported():
-    assert "has no group 1" in calculated(r'str.extract(code, "\d+")', code=["a1"])[1][0]
+def test_a_missing_group_is_refused():
+    with pytest.raises(FieldError, match="has no group 1"):
+        calculated(r'str.extract(code, "\d+")', code=["a1"])
+    assert calculated(r'str.extract(code, "\d+", 0)', code=["a1"])[0].to_pylist() == ["1"]
 
 
 def test_a_strict_function_fails_only_in_the_chosen_branch():

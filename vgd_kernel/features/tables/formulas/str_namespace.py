@@ -121,10 +121,9 @@ def _extract(scope: Scope, text: Value, pattern: Value, group_index: int) -> Val
     if isinstance(pattern.constant, str):
         groups = functions()["compile_pattern"](pattern.constant, False).groups
         if group_index > groups:
-            scope.table.warn(
-                f'The pattern "{pattern.constant}" has no group {group_index}, so str.extract '
-                "gives only empty cells. Put parentheses around the part to extract."
-            )
+            problem = f'The pattern "{pattern.constant}" has no group {group_index}'
+            advice = "Put parentheses around the part to extract, or use group 0 for the match."
+            raise scope.wrong(problem, advice, pattern.span)
     code = f"extract_group({text_column(scope, text).code}, {arguments})"
     return nullable_value(scope, code, "text")
 
