@@ -91,7 +91,7 @@ def test_the_place_of_an_odd_cell_changes_nothing(usual, odd):
     assert len(results) == 1
 
 
-def test_merged_numbers_and_negative_times_in_a_workbook_are_reported():
+def test_merged_numbers_are_noted_and_negative_times_keep_their_sign():
     book = openpyxl.Workbook()
     book.epoch, sheet = CALENDAR_MAC_1904, book.active
     for row in (["item", "shipping", "balance"], ["a", 100, -0.25], ["b", None, 0.75]):
@@ -100,9 +100,9 @@ def test_merged_numbers_and_negative_times_in_a_workbook_are_reported():
     sheet.merge_cells("B2:B3")
     book.save("a.xlsx")
     reading = read_table("a.xlsx", Options())
-    (negative,), merged = reading.warnings, "".join(reading.notes)
-    assert "negative time" in negative
-    assert 'Merged numbers in "shipping"' in merged
+    assert pd.to_timedelta(reading.frame["balance"]).dt.total_seconds().tolist() == [-21600, 64800]
+    assert not reading.warnings
+    assert 'Merged numbers in "shipping"' in "".join(reading.notes)
 
 
 def test_merged_numbers_in_a_column_of_text_get_no_warning():

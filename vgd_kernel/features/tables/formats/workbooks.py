@@ -43,8 +43,6 @@ _UNIT = re.compile(r'(?<=\[\$)[^\]-]+|[€£¥₹₩₽]|(?<!\[)\$|(?:(?<=[0 ]")
 _CODE_FORMAT = re.compile(r'(?:\\?\()?00+(?:(?:\\[-./ )]|[- )]|"[-./ ]")+0+)*')
 """A number format that pads with zeros, such as ``00000`` or ``00000-0000``."""
 
-_NEGATIVE = "A negative time such as -6:00 was read as 18:00. Format such cells as [h]:mm."
-
 _DROPPED_CONTENT = {
     "error": re.compile(rb' t="e"'),
     "zeros": re.compile(rb'formatCode="(?:\\?\()?00'),
@@ -281,9 +279,9 @@ def _restore(
                         text = f"{cell.value:.15g} {symbols[0]}"
                         amounts.setdefault(cell.column_letter, []).append((row, at, text))
                 is_clock = isinstance(cell.value, datetime) and isinstance(row[at], time)
-                if is_clock and cell.value < book.epoch and _NEGATIVE not in reading.warnings:
-                    reading.warnings.append(_NEGATIVE)
-                if cell.data_type == "e":
+                if is_clock and cell.value < book.epoch:  # calamine reads -6:00 as 18:00
+                    row[at] = cell.value - book.epoch
+                elif cell.data_type == "e":
                     row[at] = cell.value
                 elif type(cell.value) is int and _CODE_FORMAT.fullmatch(cell.number_format):
                     row[at] = str(cell.value).zfill(cell.number_format.count("0"))
@@ -294,7 +292,7 @@ def _restore(
                 else:
                     continue
                 reading.irregularity = (
-                    "it has error values, or leading zeros that come from cell formatting"
+                    "it has error values, negative times, or leading zeros from cell formatting"
                 )
     for letter, own in units.items():
         if len(own) > 1 and options.is_strict and all(re.fullmatch(UNIT, each) for each in own):
