@@ -152,7 +152,7 @@ def test_a_copy_that_lacks_old_rows_names_the_reset_of_its_source(warned_night, 
     assert warning.endswith(f"lacks. To load all rows again, run {RESET}.")
 
 
-def test_a_stored_future_watermark_stays_and_names_the_reset(warned_night):
+def test_a_stored_future_watermark_fails_and_names_the_reset(warned_night):
     flow = Flow()
     flow.sql("SELECT * FROM t", file="a.db", since="at", name="new orders", id="read").debug()
     with closing(sqlite3.connect("a.db", isolation_level=None)) as database:
@@ -163,8 +163,7 @@ def test_a_stored_future_watermark_stays_and_names_the_reset(warned_night):
     warned_night.log.add(RunWatermarks({source: as_of_earlier_releases}))
 
     for _ in range(2):
-        run, [warning] = warned_night(flow)
-        assert "2062-03-01 is more than a year in the future" in warning
-        assert RESET in warning
-        assert run.output("read") == []
+        with pytest.raises(FlowError, match="2062-03-01 is more than a year in the future") as info:
+            warned_night(flow)
+        assert RESET in str(info.value)
     assert warned_night.log.read().stored[source].value == "2062-03-01"

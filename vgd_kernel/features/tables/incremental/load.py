@@ -97,7 +97,7 @@ class IncrementalLoad:
             lookback: See `Window`.
 
         Raises:
-            FlowError: The job's runs may overlap.
+            FlowError: The job's runs may overlap, or its watermark is far in the future.
         """
         watermarks = await asyncio.to_thread(self._log.read) if self._log else RunWatermarks()
         if watermarks.may_overlap:
@@ -114,6 +114,11 @@ class IncrementalLoad:
         start = stored or first_window(self._column, first_value).start
         window = Window(self._column, start, end, lookback, first_value, self._now())
         self._reset_command = watermarks.reset_command(source, self._ctx.label)
+        if stored and window.starts_ahead_by(_FAR_AHEAD):
+            raise FlowError(
+                f"The watermark {stored.value} is more than a year in the future, so new rows "
+                f"would not be loaded. To load all rows again, run `{self._reset_command}`."
+            )
         return Increment(source, window, stored, self._reset_command)
 
     def _now(self) -> datetime:
@@ -152,18 +157,13 @@ class IncrementalLoad:
         values: Sequence[Any],
         row_at: Callable[[int], Mapping[str, Any]],
     ) -> list[str]:
-        """Return the warnings about a stored watermark, and about delivered rows, in the future.
+        """Return the warnings about delivered rows in the future.
 
         Args:
             values: The watermark column of the delivered rows.
             row_at: Returns the delivered row at a position.
         """
         window, warnings = increment.window, []
-        if increment.stored and window.starts_ahead_by(_FAR_AHEAD):
-            warnings.append(
-                f"The watermark {increment.stored.value} is more than a year in the future, so new "
-                f"rows are not loaded. To load all rows again, run `{increment.reset_command}`."
-            )
         if proposal and self.is_remembered and (positions := window.future_rows(values, proposal)):
             rows = [f"{self._row_name(row_at(at))}{values[at]}" for at in positions[:_NAMED_ROWS]]
             if more := len(positions) - len(rows):
