@@ -94,7 +94,8 @@ def test_the_type_day_gives_each_row_its_local_day() -> None:
     times = ["2024-01-01T00:30:00+01:00", "2024-01-01T09:00:00Z", "2024-01-01T23:30:00-05:00"]
     reading = read_csv("\n".join(["at", *times]), types={"at": "day"})
     assert reading.frame["at"].tolist() == [datetime.date(2024, 1, 1)] * 3
-    assert ["has times of day" in text for text in reading.warnings] == [True]
+    assert not reading.warnings
+    assert "has times of day" in str(reading.notes)
 
 
 @pytest.mark.exhaustive

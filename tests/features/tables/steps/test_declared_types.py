@@ -244,7 +244,9 @@ def test_columns_can_be_read_as_decimals_and_days():
         assert table.schema.types == schema
         assert table["net"].to_pylist() == list(map(Decimal, amounts))
         assert table["day"].to_pylist() == [day, None][: len(amounts)]
-    rounded, dropped = read("c.json", types=types).warnings
+    reading = read("c.json", types=types)
+    assert not reading.warnings
+    rounded, dropped = reading.notes
     assert '"net" has numbers such as 1.005, which were rounded' in rounded
     assert '"day" has times of day' in dropped
     with pytest.raises(FlowError, match=r'"net" has a number that does not fit decimal\(12,2\)'):

@@ -14,7 +14,12 @@ import pyarrow.compute as pc
 
 from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.features.tables.formats.cells import TEXT, Column, all_texts, text_of
-from vgd_kernel.features.tables.formats.dates import MixedDatesError, read_dates, wall_clock
+from vgd_kernel.features.tables.formats.dates import (
+    MIXED_ZONES,
+    MixedDatesError,
+    read_dates,
+    wall_clock,
+)
 from vgd_kernel.features.tables.formats.kinds import FALSE, TRUE, kind_counts, likely_kind
 from vgd_kernel.features.tables.formats.numbers import (
     CodesError,
@@ -227,10 +232,11 @@ def _narrow(typed: TypedColumn, name: str, column_type: str) -> None:
         except pa.ArrowInvalid:
             text = f"column {quoted(name)} has a number that does not fit {column_type}."
             raise TableError(f"{text} Allow more digits.", field="types") from None
-        if rounded:
+        if rounded and not typed.rule.caveat:
             typed.rule.caveat = (
                 f"has numbers such as {rounded}, which were rounded to {column_type}"
             )
+            typed.rule.is_caveat_accepted = True
     elif column_type == "integer":
         if pa.types.is_floating(typed.values.type) and typed.values.null_count < len(typed.values):
             typed.rule.caveat = typed.rule.caveat or (
@@ -240,8 +246,10 @@ def _narrow(typed: TypedColumn, name: str, column_type: str) -> None:
     elif column_type == "day":
         local = wall_clock(typed.values)
         typed.values = local.cast(pa.date32())
-        if count(pc.not_equal(pc.floor_temporal(local, unit="day"), local)):
+        has_times = count(pc.not_equal(pc.floor_temporal(local, unit="day"), local))
+        if has_times and typed.rule.caveat in ("", MIXED_ZONES):  # the days are local
             typed.rule.caveat = "has times of day, which were dropped. Use date instead of day"
+            typed.rule.is_caveat_accepted = True
     else:
         typed.values = _as_floats(typed.values, may_round=True)
 

@@ -120,7 +120,8 @@ def _report_rule(name: str, typed: TypedColumn, options: Options, reading: Readi
     if typed.remark:
         remarks.append(f"Column {name} was read as text: {typed.remark}.")
     if rule.caveat:
-        reading.warnings.append(f"Column {name} {rule.caveat}.")
+        remarks = reading.notes if rule.is_caveat_accepted else reading.warnings
+        remarks.append(f"Column {name} {rule.caveat}.")
     if rule.formats and "/" in (zone := getattr(typed.values.type, "tz", None) or ""):
         reading.notes.append(GUESSED_ZONE.format(name, zone))
     if UNGUARD in rule.steps:

@@ -156,6 +156,7 @@ class Rule:
         doubt: The field that must be set before an ambiguous column can be parsed.
         is_settled: Other columns resolved that ambiguity.
         caveat: A warning about the values, to follow the column's name.
+        is_caveat_accepted: It follows from the type that the user has set, so it is only a note.
     """
 
     kind: Literal["text", "number", "date", "boolean", "duration", "native"] = "text"
@@ -173,6 +174,7 @@ class Rule:
     doubt: Literal["", "decimal", "dateOrder"] = ""
     is_settled: bool = False
     caveat: str = ""
+    is_caveat_accepted: bool = False
 
 
 @dataclass(slots=True)
