@@ -270,6 +270,12 @@ def _append_csv(
     if {*reading.rules} != {*frame.columns}:
         reading = read_table(data, replace(options, header_row=1, header_rows=1))
     frame, guesses = in_order_of(frame, list(reading.rules)), reading.guesses
+    has_footer = guesses["footerRows"] != "0"
+    if has_footer and not reading.warnings:  # with a warning, the last row may be a record
+        raise ValueError(
+            "it ends with a total or a note, which would be among the rows. Remove that from the "
+            "file, or choose another file"
+        )
     is_in_doubt = any(rule.doubt == "decimal" for rule in reading.rules.values())
     text = data.decode(guesses["encoding"])
     if not (decimal := options.decimal or guesses.get("decimal")):  # the first rows do not tell
@@ -288,8 +294,8 @@ def _append_csv(
         if column.count()
         if (difference := _other_notation(column, reading.frame[stored], rule, decimal))
     ]
-    if guesses["footerRows"] != "0":
-        warnings.append("The rows were appended below a total or a note. Remove it from the file.")
+    if has_footer:
+        warnings.append("The rows were appended below what may be a total or a note. Check it.")
     return warnings
 
 

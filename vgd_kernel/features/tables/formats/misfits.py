@@ -14,7 +14,7 @@ def report_misfit(
     options: Options,
     seen: str,
     outcome: str,
-    rows: Callable[[], BadRows],
+    rows: Callable[[], BadRows | None],
     *remedies: Remedy,
 ) -> None:
     """Refuse an invalid cell or row, or else warn of it and of the ``outcome``.

@@ -118,8 +118,8 @@ def _float_or_spelling(text: str) -> float | str:
     return text if _TRAILING_ZERO.search(text) else _float_or_digits(text)
 
 
-def _decoder(real: Any, reading: Reading) -> Callable[[str], Any]:
-    """Return a JSON parser that warns of each key that has several values in one object."""
+def _decoder(real: Any, options: Options, reading: Reading) -> Callable[[str], Any]:
+    """Return a JSON parser that reports each key that has several values in one object."""
     repeated = set[str]()
 
     def to_object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
@@ -129,10 +129,8 @@ def _decoder(real: Any, reading: Reading) -> Callable[[str], Any]:
         for key, value in pairs:
             if key not in repeated and value is not result[key] and value != result[key]:
                 repeated.add(key)
-                reading.warnings.append(
-                    f"An object repeats the key {quoted(key)}, and only its last value was read. "
-                    "Give each value its own key."
-                )
+                seen = f"An object repeats the key {quoted(key)} with another value"
+                report_misfit(reading, options, seen, "only the last was read", lambda: None)
         return result
 
     return json.JSONDecoder(parse_float=real, object_pairs_hook=to_object).decode
@@ -141,7 +139,7 @@ def _decoder(real: Any, reading: Reading) -> Callable[[str], Any]:
 def _parse(text: str, real: Any, options: Options, reading: Reading) -> Cells:
     if not text.strip():
         return _cells([], options, reading)
-    decode = _decoder(real, reading)
+    decode = _decoder(real, options, reading)
     try:
         if reading.guesses["format"] != "jsonl" or text.lstrip().startswith("["):
             reading.guesses["format"] = "json"
