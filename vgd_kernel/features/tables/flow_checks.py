@@ -39,7 +39,9 @@ def _incomplete_steps(view: View) -> Iterator[Problem]:
         layout = layout_of(type(node))
         if any(layout.is_written(key, entry.get(key)) for key in layout.defaults):
             field, advice = missing
-            cause = "This step is incomplete, so it passes its table on unchanged"
+            fails = hasattr(node, "unfinished") and node.unfinished()
+            effect = "fails" if fails else "passes its table on unchanged"
+            cause = f"This step is incomplete, so it {effect}"
             yield make_problem(entry, field, cause, "", advice, code="config")
 
 

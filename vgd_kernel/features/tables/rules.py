@@ -33,7 +33,7 @@ class Rules(Symbol):
     def fill(
         self, columns: Names = (), value: Cell | None = None, *, keep_words: bool = False
     ) -> Rule:
-        """Fill empty cells with a value. Words among numbers count as empty, unless kept."""
+        """Fill empty cells with a value. Markers such as n/a count as empty, unless kept."""
         if value is None:
             raise NodeArgumentError(
                 'rule.fill() needs a value, as in rule.fill("units", 0) or rule.fill(value=0).'

@@ -65,8 +65,8 @@ def test_a_column_can_have_the_name_of_a_setting(name):
     assert list(table) == ["a", "b", name, "other"]
 
 
-def test_a_step_without_settings_says_that_it_adds_nothing():
-    assert "adds no column" in step(id="B7").apply(TABLE)[1][0]
+def test_a_step_without_settings_says_how_to_add_a_column():
+    assert "Give the new column a value" in str(step(id="B7").unfinished())
 
 
 def test_two_columns_cannot_have_one_name():

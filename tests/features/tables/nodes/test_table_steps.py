@@ -440,20 +440,33 @@ def test_a_pivot_names_the_value_that_repeats_a_column(values):
         )
 
 
-@pytest.mark.exhaustive
-def test_group_rows_warns_if_it_does_nothing():
-    assert "passes the table on" in warnings_of_both(step("group rows"), times("2024-01-01"))[0]
+@pytest.mark.parametrize(
+    ("rule", "expected"),
+    [
+        ({"action": "fill", "value": "0"}, ["10", "20", "HUB", "0"]),
+        ({"action": "fill", "value": "0", "columns": "stop"}, ["10", "20", "HUB", "0"]),
+        ({"action": "down"}, ["10", "20", "HUB", "HUB"]),
+        ({"action": "incomplete"}, ["10", "20", "HUB"]),
+    ],
+)
+def test_a_word_among_numbers_is_no_empty_cell(rule, expected):
+    table = pd.DataFrame({"stop": ["10", "20", "HUB", None]})
+    result, warnings = step("clean table", rules=[rule]).apply(table)
+    assert (result["stop"].tolist(), warnings) == (expected, [])
 
 
-@pytest.mark.exhaustive
-@pytest.mark.parametrize("rule", [{"action": "fill", "value": "0"}, {"action": "down"}])
-def test_filling_can_keep_words(rule):
-    table = pd.DataFrame({"stop": ["10", "20", "HUB"]})
-    (warning,) = step("clean table", rules=[rule]).apply(table)[1]
-    assert '"HUB" in row 3' in warning
-    assert "Keep words" in warning
-    result, warnings = step("clean table", rules=[{**rule, "keepWords": True}]).apply(table)
-    assert (result["stop"].tolist(), warnings) == (["10", "20", "HUB"], [])
+def test_a_fill_that_calculates_refuses_a_word():
+    with pytest.raises(RefusalError, match='"HUB" in row 3'):
+        step("clean table", rules=[{"action": "mean"}]).apply(
+            pd.DataFrame({"stop": ["10", "20", "HUB", None]})
+        )
+
+
+@pytest.mark.parametrize(("keeps", "last"), [(False, 0), (True, "n/a")])
+def test_a_marker_among_numbers_is_filled_unless_kept(keeps, last):
+    rules = [{"value": "0", "keepWords": keeps}]
+    result, _ = step("clean table", rules=rules).apply(pd.DataFrame({"n": ["1", "2", "n/a"]}))
+    assert result["n"].tolist()[-1] == last
 
 
 def test_lists_beside_text_and_lines_are_split_into_rows():

@@ -9,6 +9,7 @@ from vgd_kernel.features.tables.nodes.filter_rows import FilterRows
 from vgd_kernel.features.tables.nodes.select_columns import SelectColumns
 from vgd_kernel.features.tables.preview import Arrival
 from vgd_kernel.features.tables.refusal import RefusalError
+from vgd_kernel.model import installed
 from vgd_kernel.model.errors import RunFailedError
 from vgd_kernel.toolkit.builder.symbols import NodeArgumentError
 
@@ -75,6 +76,40 @@ def test_an_unfinished_filter_fails_a_run_but_has_a_preview(staff, fields, probl
 
 def test_an_unfinished_filter_fails_a_streamed_table_too(is_streamed, staff):
     assert_refused(staff.filter_rows(), "has no condition")
+
+
+@pytest.mark.parametrize(
+    ("type", "fields", "problem"),
+    [
+        ("add column", {}, "adds no column"),
+        ("add column", {"left": "SSN"}, "adds no column"),
+        ("add column", {"left": "SSN", "number": "2", "more": [{"column": "b"}]}, "no expression"),
+        ("clean table", {"rules": [{"columns": ["SSN"]}]}, "Rule 1 has no value"),
+        ("group rows", {}, "no groups and no aggregations"),
+    ],
+)
+def test_other_unfinished_steps_fail_a_run_but_have_a_preview(
+    is_streamed, staff, type, fields, problem
+):
+    assert_refused(getattr(staff, type.replace(" ", "_"))(raw=fields), problem)
+    preview = installed().get(type)(**fields).preview([Arrival("", "", {"payload": ROWS})])
+    assert len(preview.table) == len(ROWS)
+    assert problem in preview.notes[0]
+
+
+def test_rows_are_not_appended_below_a_total(staff):
+    Path("log.csv").write_text(before := "team,SSN\nA,1\nB,2\nC,4\nTotal,7\n")
+    with pytest.raises(RunFailedError, match="ends with a total or a note"):
+        staff.write_table("log.csv", append=True).flow.run(wait=True)
+    assert Path("log.csv").read_text() == before
+
+
+@pytest.mark.parametrize("name", ["a.json", "a.jsonl"])
+def test_a_repeated_json_key_needs_consent(in_empty_folder, name):
+    Path(name).write_text('{"a": 1, "a": 2}\n{"a": 3}\n')
+    assert_refused(Flow().read_table(name), 'repeats the key "a"')
+    Flow().read_table(name, on_misfit="warn").write_table("a.csv").flow.run(wait=True).stop()
+    assert Path("a.csv").read_text().split() == ["a", "2", "3"]
 
 
 def test_a_blank_rule_beside_a_complete_one_is_no_fault():

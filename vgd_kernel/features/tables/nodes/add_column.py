@@ -230,18 +230,23 @@ class AddColumn(TableStep):
         has_operand = self.right or self.number.strip()
         return None if has_operand else ("right", "Choose a second column, or enter a number.")
 
+    def unfinished(self) -> FieldError | None:
+        for at, row in enumerate(self.more):
+            if row.column.strip() and not row.expression.strip():
+                text = f'Column "{row.column}" has no expression. Enter one, or remove the column.'
+                return FieldError(text, field=f"more.{at}.expression")
+        if missing := self.missing_setting():
+            return FieldError(f"This step adds no column. {missing[1]}", field=missing[0])
+        return None
+
     def row_relation(self) -> RowRelation:
         steps = self.single_steps()
         return SameRows(formulas=[step.expression for step in steps if step.mode == "expression"])
 
     def write(self, table: Table) -> Iterator[str]:
-        if self == AddColumn():  # the flow's check reports incomplete steps that have a setting
-            table.warn(f"This step adds no column. {_HOW_TO_ADD}")
         first, *others = self.single_steps()
         yield from first._write_column(table, "expression")
         for at, step in enumerate(others):
-            if step.column.strip() and not step.expression.strip():
-                table.warn(f'Column "{step.column}" is not added, because it has no expression.')
             yield from step._write_column(table, f"more.{at}.expression")
 
     def _write_column(self, table: Table, field: str) -> Iterator[str]:

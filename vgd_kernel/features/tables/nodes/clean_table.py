@@ -66,6 +66,7 @@ _FILLS = {
 }
 """The pandas methods of the actions that fill cells from other rows."""
 
+_CALCULATED_FILLS = ("mean", "median", "interpolate")
 
 _DROPS = {"blank rows": 'how="all"', "blank columns": 'axis="columns", how="all"'}
 
@@ -91,7 +92,7 @@ class Cleaning(Item):
         default=False,
         alias="keepWords",
         title="Keep words",
-        description="Leave a column of numbers and words as text.",
+        description="Do not treat markers such as n/a among numbers as empty.",
     )
     mixed_units: bool = Field(
         default=False,
@@ -107,8 +108,6 @@ class Cleaning(Item):
             FieldError: A chosen column is not there or does not suit the rule.
         """
         if self.lacks_value():
-            if self.columns:
-                table.warn(f'"{_CLEANINGS[self.action]}" changes nothing until you enter a value.')
             return table.name
         if self.action == "replace":
             self._refuse_repeats(field)
@@ -159,20 +158,34 @@ class Cleaning(Item):
                 )
 
     def needs_numbers(self) -> bool:
-        """Return whether the rule treats a word in a numeric column as missing."""
+        """Return whether the rule treats a marker such as n/a among numbers as missing."""
         if self.keep_words:
             return False
         if self.action == "fill":
             return read_number(self.value) is not None
         return self.action in (*_FILLS, "incomplete")
 
+    def with_numbers(self, table: Table, field: str) -> str:
+        """Return the code of the table in which numbers with markers such as n/a are converted.
+
+        Raises:
+            RefusalError: The rule calculates with a column that has other words.
+        """
+        names = [x for x in stray_word_columns(table.frame) if x in (self.columns or [x])]
+        if table.frame is not None and self.action not in _CALCULATED_FILLS:
+            unreadable = functions()["unreadable_cells"]  # such a word is a value, and stays
+            names = [x for x in names if not unreadable(table.frame[x], "number")[1].any()]
+        return table.assign({name: numbers(table, name, field) for name in names})
+
     def _applies(self, table: Table, name: str) -> bool:
         """Return whether a rule without selected columns applies to this column."""
         kind = table.kind(name)
-        if self.action in ("mean", "median", "interpolate"):
+        if self.action in _CALCULATED_FILLS:
             return kind == "number"
         if self.action == "fill":  # 0 is not meant for empty names, nor "none" for empty prices
             is_number = read_number(self.value) is not None
+            if kind == "text" and self.needs_numbers() and table.frame is not None:
+                return bool(stray_word_columns(table.frame[[name]]))
             return kind == "unknown" or (kind != "other" and (kind == "number") == is_number)
         return kind == "text" or self.action not in ("trim", "number", "duration")
 
@@ -287,8 +300,8 @@ class CleanTable(TableStep):
 
     The **rules** are applied from top to bottom. A rule with no columns selected applies to all
     compatible columns: filling with `0` applies to numeric columns, and filling with `unknown` to
-    text columns. Filling and removing incomplete rows treat a word among numbers as empty, unless
-    you turn on **Keep words**.
+    text columns. Filling and removing incomplete rows treat a marker such as `n/a` among numbers as
+    empty, unless you turn on **Keep words**. Other words stay, and fail a fill that calculates.
 
     - **Fill** empty cells with a constant, the previous or next value, the average or the median,
       or interpolate them by row position; with **Group by**, only rows of the same group are used
@@ -343,6 +356,13 @@ class CleanTable(TableStep):
             return Reads()
         return Reads({name for rule in self.rules for name in (*rule.columns, *rule.by)})
 
+    def unfinished(self) -> FieldError | None:
+        for at, rule in enumerate(self.rules):
+            if rule.lacks_value() and rule.columns:
+                text = f"Rule {at + 1} has no value. Enter one, or remove the rule."
+                return FieldError(text, field=f"rules.{at}.value")
+        return None
+
     def takes_columns_from_values(self) -> bool:
         return any(rule.action == "blank columns" for rule in self.rules)
 
@@ -356,13 +376,7 @@ class CleanTable(TableStep):
     def write(self, table: Table) -> Iterator[str]:
         for at, rule in enumerate(self.rules):
             if rule.needs_numbers():
-                field = f"rules.{at}.columns"
-                names = [n for n in stray_word_columns(table.frame) if n in (rule.columns or [n])]
-                lenient = replace(table, strays="warn", warnings=[])
-                code = table.assign({name: numbers(lenient, name, field) for name in names})
-                advice = 'To keep the words, turn on "Keep words" (keepWords).'
-                table.warn(*(f"{warning} {advice}" for warning in lenient.warnings))
-                yield code
+                yield rule.with_numbers(table, f"rules.{at}.columns")
             dtypes = {} if table.frame is None else table.frame.dtypes.to_dict()
             yield rule.write(table, f"rules.{at}")
             yield _with_orders(table, rule, dtypes)

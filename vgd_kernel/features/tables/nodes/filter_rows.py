@@ -170,7 +170,7 @@ class FilterRows(TableStep):
         every_row = {"mode": "expression", "expression": "true", "action": "keep"}
         return self.model_copy(update=every_row)
 
-    def _unfinished(self) -> FieldError | None:
+    def unfinished(self) -> FieldError | None:
         if self.mode == "rules":
             for at, rule in enumerate(self.rules):
                 if not rule.is_complete and (rule.column or rule.value or rule.values):
@@ -190,14 +190,10 @@ class FilterRows(TableStep):
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
         """Apply what is finished, so that the form shows the rows to choose from."""
-        if (error := self._unfinished()) is None:
+        if (error := self.unfinished()) is None:
             return super().preview(arrivals)
         preview = self._finished().preview(arrivals)
         return replace(preview, notes=[f"{error.seen}, so a run would fail.", *preview.notes])
-
-    def is_pure(self) -> bool:
-        """Keep the canvas from running a new filter by itself, which would only fail."""
-        return self._unfinished() is None
 
     def reads(self) -> Reads:
         if self.mode == "expression":
@@ -209,7 +205,7 @@ class FilterRows(TableStep):
         return ChosenRows(removes_rows=True, formulas=formulas)
 
     def write(self, table: Table) -> Iterator[str]:
-        if error := self._unfinished():
+        if error := self.unfinished():
             raise error
         scope = Scope(table, "expression")
         if self.mode == "rules":

@@ -7,6 +7,7 @@ from pydantic import Field, model_validator
 
 from vgd_kernel.features.tables.formulas.calculated_columns import reads_of
 from vgd_kernel.features.tables.formulas.grouped import Grouping
+from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.features.tables.steps.key_fields import (
     KEY_FORMULA_ROWS,
     KEY_FORMULAS_FORM,
@@ -34,10 +35,7 @@ from vgd_kernel.model import Label, Phrase
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 
-_UNCHANGED = (
-    "This node has no groups and no aggregations, so it passes the table on unchanged. To count "
-    'all rows, choose the aggregation "Row count".'
-)
+_UNFINISHED = 'This step has no groups and no aggregations. To count all rows, choose "Row count".'
 _ROWS = {"summaries": FIGURE_ROWS, "keyFormulas": KEY_FORMULA_ROWS}
 
 
@@ -124,6 +122,12 @@ class GroupRows(TableStep):
         summaries = summaries_of(self.summaries, keys)
         return Grouping(keys, summaries, dropna=self.dropna, other_columns=[self.order_by])
 
+    def unfinished(self) -> FieldError | None:
+        has_keys = self.by or any(key.expression.strip() for key in self.key_formulas)
+        if has_keys or any(each.is_filled for each in self.summaries):
+            return None
+        return FieldError(_UNFINISHED, field="by")
+
     def result_keys(self) -> list[str]:
         return list(keys_of(self.by, self.key_formulas))
 
@@ -144,7 +148,6 @@ class GroupRows(TableStep):
     def write(self, table: Table) -> Iterator[str]:
         grouping = self.grouping()
         if not grouping.results:
-            table.warn(_UNCHANGED)
             return
         keys = keys_of(self.by, self.key_formulas)
         names = labels_to_order(table, keys, self.order_by, self.order_labels)

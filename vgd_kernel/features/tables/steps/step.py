@@ -22,7 +22,7 @@ from pydantic import BeforeValidator
 from vgd_kernel.features.tables.empty_lists import blank_table, is_blank, is_partial, note_origin
 from vgd_kernel.features.tables.formulas.parser import with_variables
 from vgd_kernel.features.tables.pandas_helpers import functions
-from vgd_kernel.features.tables.preview import Arrival, Preview
+from vgd_kernel.features.tables.preview import Arrival, FieldError, Preview
 from vgd_kernel.features.tables.steps.file_rows import input_jumps, keeps_index, numbered_by
 from vgd_kernel.features.tables.steps.frames import names, table_payload, to_table
 from vgd_kernel.features.tables.steps.gap_notes import Gaps, input_gaps, named, note_output
@@ -194,6 +194,10 @@ class TableStep(Node):
         """Return whether the cells decide which columns the result has, as in a pivot."""
         return False
 
+    def unfinished(self) -> FieldError | None:
+        """Return the error of a run, if a setting is missing. A preview shows what is finished."""
+        return None
+
     def write(self, table: Table) -> Iterator[str]:
         """Yield pandas expressions, each of which computes the next version of the table.
 
@@ -210,6 +214,8 @@ class TableStep(Node):
         Raises:
             ExpressionError: The step does not suit the tables.
         """
+        if error := self.unfinished():
+            raise error
         code = self.statements(tables, result)
         return PandasCode(code.lines, code.frame, hands_on=code.hands_on)
 
@@ -350,11 +356,14 @@ class TableStep(Node):
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
         """Return the step's result for the first input table."""
         result = self.compute(table_payload(arrivals[0].msg) if arrivals else None)
-        return Preview(table=result.frame, notes=result.warnings, rows_text=result.rows_text)
+        notes = [f"{error.seen}, so a run would fail."] if (error := self.unfinished()) else []
+        return Preview(
+            table=result.frame, notes=notes + result.warnings, rows_text=result.rows_text
+        )
 
     def is_pure(self) -> bool:
         """Let the canvas rerun the step after an edit; see `vgd_kernel.notebook.updates`."""
-        return True
+        return self.unfinished() is None  # a new step would only fail
 
     def takes_deferred(self, sender: str) -> bool:
         """Accept a table that is not computed yet, unless a subclass handles messages itself."""
@@ -367,7 +376,7 @@ class TableStep(Node):
 
     async def execute(self, ctx: Context, msg: Message, *values: Any) -> Message | None:
         """Return the message with the result; None if an earlier step of its query has failed."""
-        if any(map(is_deferred, values)) and (planner := planner_of(ctx)):
+        if any(map(is_deferred, values)) and not self.unfinished() and (planner := planner_of(ctx)):
             return await hand_over(ctx, msg, values, planner.step(ctx, self, msg, values))
         return await hand_over(ctx, msg, values, self.in_memory(ctx, msg, *values))
 
@@ -399,6 +408,8 @@ class TableStep(Node):
             is_pure=lambda _: not self.reads().depends_on_time(map(to_table, values)),
         )
         try:
+            if unfinished := self.unfinished():
+                raise unfinished
             frame, warnings, rows_text, highlight, gaps = await loop.run_in_executor(
                 thread, compute
             )
