@@ -19,6 +19,7 @@ COMMANDS: dict[str, tuple[str, str] | None] = {
     'vgd_kernel.features.upgrades.cli.device_verb': None,
     'vgd_kernel.cli.diff': ('diff', 'show the differences between two flow files or notebooks (exit code 0: identical, 1: different)'),
     'vgd_kernel.cli.doctor': ('doctor', 'check that node types, features and the server extension load in this environment'),
+    'vgd_kernel.features.jobs.cli.draining': None,
     'vgd_kernel.cli.draw': ('draw', 'render a flow file as SVG'),
     'vgd_kernel.cli.durations': None,
     'vgd_kernel.features.jobs.cli.export': ('export', 'export a notebook workflow to Apache Airflow or Argo Workflows'),

@@ -206,7 +206,7 @@ def test_text_is_ordered_as_sort_rows_orders_it():
         ("rolling_sum(a, 2, min_samples: 3)", "Invalid min_samples"),
         ("fill_null(a, 0, limit: 1)", "limit has no effect"),
         ("ewm_mean(a)", "exactly one of"),
-        ("over(sum(upper(k)), k)", 'Column "upper\\(k\\)"'),
+        ("over(sum(upper(k)), k)", 'The calculated text contains "X" in row 1'),
         ("over(sum(a), missing)", 'no column "missing"'),
     ],
 )

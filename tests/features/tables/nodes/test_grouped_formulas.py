@@ -231,7 +231,7 @@ def test_an_empty_table_has_one_row_of_aggregates_but_no_groups():
         ("over(sum(units), shop)", "over gives a value for each row"),
         ("any(units)", r'any needs true or false, but "units"'),
         ("quantile(units, 90)", "from 0 to 1"),
-        ("sum(lower(shop))", r'Column "lower\(shop\)" contains'),
+        ("sum(lower(shop))", 'Column "shop" contains "a" in row 1'),
     ],
 )
 def test_an_error_points_to_its_formula_and_says_what_to_do(expression, message):
