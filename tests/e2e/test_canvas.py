@@ -159,7 +159,7 @@ def test_a_run_its_errors_and_the_death_of_its_kernel_show_on_the_canvas(
     # 4. A node with a wrong field is marked, and the others run.
     run_cell(page, 3)
     editor.get_by_test_id("tool-run").click()
-    expect(state).to_have_text(re.compile("Ready.*1 problem"))
+    expect(state).to_have_text(re.compile("1 problem.*Ready"))
     expect(editor.get_by_test_id("problem-out")).to_be_visible()
     editor.get_by_test_id("press-start").click()
     expect(editor.get_by_test_id("count-double")).to_have_text("1")

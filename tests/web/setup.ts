@@ -67,7 +67,7 @@ Object.assign(HTMLElement.prototype, {
   }
 });
 Object.assign(globalThis, { CSS: { escape: (text: string) => text } });
-Object.assign(document, { elementsFromPoint: () => [] });
+Object.assign(document, { elementsFromPoint: () => [], execCommand: () => false });
 
 /** The page whose properties Vitest copies to the global object. */
 declare const jsdom: { window: Window };

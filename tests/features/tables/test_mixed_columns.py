@@ -61,7 +61,8 @@ def test_a_total_without_a_label_is_skipped_with_a_warning():
 @pytest.mark.parametrize("function", ["rank", "previous", "moving average", "row number"])
 def test_a_script_has_only_the_helpers_that_it_reaches(function):
     groups = reading("k,n\na,1\nb,2\n").group_rows("k", n=col("n").max())
-    node = groups.window(function, "n", name="average")
+    direction = {"descending": True} if function in ("rank", "row number") else {}
+    node = groups.window(function, "n", name="average", **direction)
     script, names = node.flow.to_python(), {}
     exec(script, names)
     assert names["average"].equals(outcome(node)[0])

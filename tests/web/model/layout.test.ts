@@ -287,8 +287,12 @@ describe('a downward flow in which a node was moved', () => {
     expect(placesOf(store)).toEqual({ ...before, sort: [x + 10, y + 40] });
   });
 
-  it('is stored from left to right, so that its inputs count from the left', () => {
-    const { doc, store } = tidy(TABLES, 'down');
+  it.each([
+    ['report', ['b', 'a']],
+    ['append tables', ['a', 'b']]
+  ])('is stored from left to right, and then %s reads %j', (type, inputs) => {
+    const entries = TABLES.map(entry => (entry.id === 'all' ? { ...entry, type } : entry));
+    const { doc, store } = tidy(entries, 'down');
     const stored = () => inputsOf(doc.getSnapshot().entries, 'all');
     move(store, 'a', { x: 0, y: 20 });
     expect([stored(), doc.getSnapshot().byId.get('all')?.['order']]).toEqual([
@@ -296,7 +300,7 @@ describe('a downward flow in which a node was moved', () => {
       undefined
     ]);
     move(store, 'a', { x: 500, y: -40 });
-    expect(stored()).toEqual(['b', 'a']);
+    expect(stored()).toEqual(inputs);
   });
 
   it('makes room below for a node that goes into a wire', () => {

@@ -173,7 +173,7 @@ def test_a_long_integer_beside_fractions_comes_back_from_a_workbook() -> None:
     store(pd.DataFrame({"v": [2**53 + 1, 1.5]}, dtype=object))
     reading = read_table("b.xlsx", Options())
     assert reading.frame["v"].tolist() == ["9007199254740993", "1.5"]
-    assert "too many digits" in reading.warnings[0]
+    assert "too many digits" in " ".join(reading.notes)
 
 
 @pytest.mark.parametrize(
