@@ -4,10 +4,11 @@ import asyncio
 import logging
 import secrets
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from typing import Any, Protocol, TypeVar
 
-from vgd_kernel.features.jobs.datasets.revisions import revision_of
+from vgd_kernel.features.jobs.datasets.revisions import revision_of, uses_due_time
 from vgd_kernel.features.jobs.decisions import (
     Limits,
     fills_failed_runs,
@@ -416,7 +417,14 @@ class Execution:
             ended.set()
 
     async def _datasets(self, run: JobRun) -> RunDatasets:
-        return await asyncio.to_thread(RunDatasets.read, self._launcher.root, run)
+        return await asyncio.to_thread(self._read_datasets, run)
+
+    def _read_datasets(self, run: JobRun) -> RunDatasets:
+        datasets = RunDatasets.read(self._launcher.root, run)
+        if not datasets.accesses or (row := self._store[JobTable].get(run.job)) is None:
+            return datasets
+        target = self._launcher.root / row.job.target
+        return replace(datasets, uses_due_time=uses_due_time(target))
 
     async def _follow_up(
         self, job: Job, run: JobRun, followers: Sequence[Job]

@@ -211,10 +211,15 @@ async def test_a_doubled_table_and_its_results_are_unknown(warehouse, remedy):
 
 
 @pytest.mark.parametrize(
-    ("trigger", "outdated"), [({"kind": "none"}, "doubled"), (DAILY, "failed")]
+    ("trigger", "code", "outdated"),
+    [
+        ({"kind": "none"}, "pass", "doubled"),
+        (DAILY, "pass", "failed"),
+        (DAILY | {"parameter": ""}, "os.environ['VGD_DUE_TIME']", "failed"),
+    ],
 )
 async def test_a_new_run_doubles_a_failed_one_s_rows_unless_it_has_its_own_day(
-    warehouse, trigger, outdated
+    warehouse, trigger, code, outdated
 ):
     def load(work):
         work.write("raw", "append")
@@ -222,6 +227,7 @@ async def test_a_new_run_doubles_a_failed_one_s_rows_unless_it_has_its_own_day(
             raise TargetError("A later step failed.")
 
     await warehouse.add("load", load, trigger=trigger)
+    warehouse.edit("load", source=code)
     await warehouse.go("load", FIRST)
     await warehouse.go("load", SECOND)
     kinds = [each["kind"] for each in warehouse.datasets()["raw"]["reasons"]]

@@ -11,18 +11,15 @@ from vgd_kernel.features.jobs.datasets.records import (
     dated_reads,
     earlier_paths,
 )
-from vgd_kernel.features.jobs.datasets.revisions import revision_of
+from vgd_kernel.features.jobs.datasets.revisions import revision_of, uses_due_time
 from vgd_kernel.features.jobs.datasets.staleness import JobStatus, Staleness, missed_due_time
 from vgd_kernel.features.jobs.datasets.views import View
 from vgd_kernel.features.jobs.model import ALREADY_APPENDED, Job
-from vgd_kernel.features.jobs.running.cache import has_dated_file_names, reads_due_time
-from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.store.datasets import DatasetTable, RunDatasets
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.features.jobs.store.watermarks import WatermarkTable
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.services import DUE_TIME_VARIABLE
 from vgd_kernel.services.store import Store
 
 
@@ -101,11 +98,4 @@ class Catalog:
         has_days = any(write.days for write in record.writes.values())
         if has_days or any(map(dated_reads, record.runs.values())):
             return True
-        # the record has no query strings, formulas or code
-        path = self._root / job.target
-        try:
-            if path.suffix == ".ipynb":
-                return reads_due_time(path)
-            return has_dated_file_names(path) or DUE_TIME_VARIABLE in path.read_text("utf-8")
-        except OSError, ValueError, TargetError:
-            return False
+        return uses_due_time(self._root / job.target)

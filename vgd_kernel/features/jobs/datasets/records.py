@@ -80,7 +80,7 @@ class Write(_Record):
         access: The writes of all steps of the run, merged.
         changed: When the job last changed the dataset; 0 if it never has.
         changed_by: The ID of the run that did.
-        days: By due date, if the job takes its due time as a parameter or reads a dated path.
+        days: By due date, if the job uses its due time.
         doubled: By due time, when a run appended rows that may have been there already.
     """
 
@@ -131,6 +131,7 @@ def with_run(
     doubled: Collection[str] = (),
     *,
     has_watermark: bool = False,
+    uses_due_time: bool = False,
 ) -> JobDatasets:
     """Return a job's record with the accesses of a run, whether or not that has succeeded.
 
@@ -152,6 +153,7 @@ def with_run(
         if access.action == "write":
             by_dataset.setdefault(str(access.dataset), []).append(access)
     writes = dict(record.writes)
+    has_day = uses_due_time or run.due_parameter in run.parameters or bool(dated_reads(recorded))
     for name, steps in by_dataset.items():
         is_repeat = name in doubled or name in run.appended_before
         if (last := writes.get(name)) and last.access.mode == "append" and last.access.is_changed:
@@ -160,7 +162,9 @@ def with_run(
             is_same_input = has_watermark or not (last.days or run.supplied)
             is_new = before.due_time != run.due_time
             is_repeat |= before.state in ("failed", "cancelled") and is_new and is_same_input
-        writes[name] = _next_write(writes.get(name), steps, run, recorded, is_repeat=is_repeat)
+        writes[name] = _next_write(
+            writes.get(name), steps, run, recorded, has_day=has_day, is_repeat=is_repeat
+        )
     newest = sorted(writes.items(), key=lambda item: item[1].access.time)
     writes = dict(newest[-MAX_WRITES - len(by_dataset) :])
 
@@ -215,12 +219,13 @@ def _next_write(
     run: JobRun,
     recorded: RecordedRun,
     *,
+    has_day: bool,
     is_repeat: bool,
 ) -> Write:
     access = reduce(DatasetAccess.followed_by, steps)
     changed = access.time if access.is_changed else 0.0
     days = dict(earlier.days) if earlier and access.mode != "replace" else {}
-    if run.due_parameter in run.parameters or dated_reads(recorded):
+    if has_day:
         read = min((each.time for each in recorded.reads), default=access.time)
         day, before = Day(run.due_time, read, changed), days.get(run.due_time[:10])
         if before:

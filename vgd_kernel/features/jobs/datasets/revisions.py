@@ -8,11 +8,16 @@ from typing import Any
 
 from vgd_kernel.features.jobs.approvals import ApprovalTable, digest, text_of, used_files
 from vgd_kernel.features.jobs.model import Job
-from vgd_kernel.features.jobs.running.cache import canvas_changes
+from vgd_kernel.features.jobs.running.cache import (
+    canvas_changes,
+    has_dated_file_names,
+    reads_due_time,
+)
 from vgd_kernel.model.document.staleness import definitions_of, settings_of
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.migrations import for_digest
+from vgd_kernel.model.services import DUE_TIME_VARIABLE
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.files import file_stamp
 
@@ -34,6 +39,16 @@ def revision_of(job: Job, store: Store, root: Path, *, is_starting: bool = False
         revision = digest(json.dumps([_steps(target, text), others]))
         _cache[target] = [target, *used], stamps, revision
     return digest(revision + job.kernel)[:16]
+
+
+def uses_due_time(target: Path) -> bool:
+    """Return whether a job's steps use the due time, also in query strings, formulas or code."""
+    try:
+        if target.suffix == ".ipynb":
+            return reads_due_time(target)
+        return has_dated_file_names(target) or DUE_TIME_VARIABLE in target.read_text("utf-8")
+    except OSError, ValueError, VgdError:
+        return False
 
 
 def _steps(file: Path, text: str) -> str:

@@ -25,6 +25,7 @@ class RunDatasets:
     accesses: Sequence[DatasetAccess]
     doubled: Collection[str] = ()
     has_watermark: bool = False
+    uses_due_time: bool = False
 
     @classmethod
     def read(cls, root: Path, run: JobRun) -> RunDatasets:
@@ -43,7 +44,12 @@ class RunDatasets:
 
     def added_to(self, record: JobDatasets) -> JobDatasets:
         return with_run(
-            record, self.run, self.accesses, self.doubled, has_watermark=self.has_watermark
+            record,
+            self.run,
+            self.accesses,
+            self.doubled,
+            has_watermark=self.has_watermark,
+            uses_due_time=self.uses_due_time,
         )
 
 
