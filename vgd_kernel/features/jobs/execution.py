@@ -424,7 +424,9 @@ class Execution:
         if not datasets.accesses or (row := self._store[JobTable].get(run.job)) is None:
             return datasets
         target = self._launcher.root / row.job.target
-        return replace(datasets, uses_due_time=uses_due_time(target))
+        period = self.repeats.period(row.job, run.due_s)
+        text = period.text if period else ""
+        return replace(datasets, uses_due_time=uses_due_time(target), period=text)
 
     async def _follow_up(
         self, job: Job, run: JobRun, followers: Sequence[Job]

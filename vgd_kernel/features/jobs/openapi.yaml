@@ -759,7 +759,7 @@ paths:
         "404": {$ref: "#/components/responses/Refused"}
   /datasets/clear-doubled:
     post:
-      summary: Confirm that a dataset no longer has doubled rows. The results that were computed from it become stale.
+      summary: Confirm that a dataset no longer has doubled rows, and accept those that its job wrote before an edit. The results that were computed from doubled rows become stale.
       operationId: clearDoubled
       x-permission: jobs:run
       requestBody:
@@ -1135,7 +1135,7 @@ components:
             required: [kind, text, job, dataset]
             additionalProperties: false
             properties:
-              kind: {type: string, enum: [failed, overdue, changed, edited, due_time, missing, stale_input, unknown, doubled, unknown_input]}
+              kind: {type: string, enum: [failed, overdue, changed, edited, due_time, missing, stale_input, unknown, doubled, older_rows, unknown_input]}
               text: {type: string}
               job: {type: string, description: "The ID of the job whose result is affected; may be empty."}
               dataset: {type: string, description: "The name of the input; may be empty."}

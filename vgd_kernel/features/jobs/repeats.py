@@ -108,7 +108,7 @@ class RepeatGuard:
     def earlier(self, job: Job, run: JobRun, running: Iterable[JobRun] = ()) -> list[Appended]:
         """Return the appends that a new run would repeat, or that the ``running`` ones may make."""
         newest = self._table.newest(job.id)
-        period = newest and self._period(job, run.due_s)
+        period = newest and self.period(job, run.due_s)
         if not (newest and period):
             return []
         appends = self._table.between(job.id, period.first_s, period.last_s)
@@ -133,7 +133,7 @@ class RepeatGuard:
 
     def refusal(self, job: Job, run: JobRun, earlier: Sequence[Appended]) -> str:
         """Return the error for a run that would repeat the ``earlier`` appends."""
-        period, other = self._period(job, run.due_s), self._store[RunTable].get(earlier[-1].run)
+        period, other = self.period(job, run.due_s), self._store[RunTable].get(earlier[-1].run)
         assert period is not None, "only a job with a schedule has earlier appends"
         labels = ", ".join(dict.fromkeys(each.label for each in earlier))
         can_resume = other and other.state in ("failed", "cancelled")
@@ -147,7 +147,7 @@ class RepeatGuard:
 
     def upcoming_warning(self, job: Job, run: JobRun, *, has_appended: bool = False) -> str:
         """Return a warning if a manual run makes a coming scheduled one a repeat."""
-        now, period = self._clock(), self._period(job, run.due_s)
+        now, period = self._clock(), self.period(job, run.due_s)
         if job.paused or period is None or period.last_s <= now:
             return ""
         first_s = max(now + 1, period.first_s)
@@ -180,7 +180,8 @@ class RepeatGuard:
             for each in steps
         )
 
-    def _period(self, job: Job, due_s: int) -> Period | None:
+    def period(self, job: Job, due_s: int) -> Period | None:
+        """Return the period of a due time; None if the job has no schedule."""
         if not (schedules := self._schedules(job)):
             return None
         zoned = job if zone_of(job) else schedules[0]

@@ -167,3 +167,58 @@ async def test_a_parent_that_the_plan_runs_ends_the_wait_only_up_to_that_day(war
     assert (await effects(warehouse))["mart"] == [
         f"waits for payments, which has not run for {THIRD}"
     ]
+
+
+@pytest.mark.parametrize("has_run_since", [False, True])
+async def test_a_refresh_reruns_the_days_of_older_steps_and_those_after(warehouse, has_run_since):
+    await add_load(warehouse)
+    await nights(warehouse)
+    warehouse.edit("load", source="factor = 2")
+    if has_run_since:
+        await warehouse.go("load", THIRD)
+        text = f"Job load was edited after it had written the rows for {FIRST}, {SECOND}."
+        assert reasons(warehouse) == [text]
+    await warehouse.restart()
+    assert warehouse.outdated() == {"load": "edited"}
+    await warehouse.refresh()
+    assert (warehouse.ran, warehouse.outdated()) == ([("load", day) for day in DAYS], {})
+
+
+async def test_each_hour_of_older_steps_runs_again(warehouse):
+    hourly = NIGHTLY | {"cron": "0 2,14 * * *", "parameter": "day"}
+    await warehouse.add("load", writes="load", mode="upsert", trigger=hourly)
+    for hour in ("02", "14"):
+        await warehouse.go("load", f"{FIRST}T{hour}:00")
+    await warehouse.schedule.change(warehouse.ids["load"], {"parameters": {"region": "north"}})
+    await warehouse.refresh()
+    assert (warehouse.ran, warehouse.outdated()) == ([("load", FIRST)] * 2, {})
+
+
+@pytest.mark.parametrize("remedy", ["clear", "replace"])
+async def test_appended_days_of_older_steps_are_unknown(warehouse, remedy):
+    await add_load(warehouse, mode="append")
+    await warehouse.add("rebuild", writes="load")
+    await warehouse.go("load", FIRST)
+    warehouse.edit("load", source="factor = 2")
+    await warehouse.go("load", SECOND)
+    assert warehouse.outdated() == {"load": "older_rows"}
+    assert f"the rows for {FIRST}, and" in reasons(warehouse)[0]
+    if remedy == "clear":
+        warehouse.schedule.datasets.clear_doubled("load")
+    else:
+        await warehouse.go("rebuild")
+    await warehouse.go("load", THIRD)
+    assert warehouse.outdated() == {}
+    warehouse.edit("load", source="factor = 3")
+    assert warehouse.outdated() == {"load": "edited older_rows"}
+    warehouse.schedule.datasets.clear_doubled("load")
+    assert warehouse.outdated() == {}
+
+
+async def test_forgotten_days_of_older_steps_are_unknown(warehouse, monkeypatch):
+    monkeypatch.setattr(records, "MAX_DAYS", 2)
+    await add_load(warehouse)
+    await nights(warehouse)
+    warehouse.edit("load", source="factor = 2")
+    await warehouse.refresh()
+    assert warehouse.outdated() == {"load": "older_rows"}

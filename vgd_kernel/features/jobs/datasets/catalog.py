@@ -7,6 +7,7 @@ from vgd_kernel.features.jobs.datasets.lineage import Lineage
 from vgd_kernel.features.jobs.datasets.local_files import LocalFiles
 from vgd_kernel.features.jobs.datasets.records import (
     JobDatasets,
+    Write,
     adds_rows,
     dated_reads,
     earlier_paths,
@@ -76,22 +77,31 @@ class Catalog:
         return View(states, self._root.as_posix(), only)
 
     def clear_doubled(self, text: str) -> str:
-        """Record that a user has checked a dataset for doubled rows; return its full name.
+        """Record that a user has checked a dataset's doubled or older rows; return its full name.
 
         Raises:
             FlowError: There is no such dataset, or it is not marked.
         """
         view = self.view()
         name = view.find(text)
-        writers = [each.job for each in view.states.reasons[name] if each.kind == "doubled"]
+        states = view.states
+        writers = [each.job for each in states.reasons[name] if each.kind == "doubled"]
+        current = (each for each in states.lineage.current_writers(name) if each.job in states.jobs)
+        writers += [each.job for each in current if states.older_rows(name, each)]
         if not writers:
             raise FlowError(
                 f"{view.labels[name]} is not marked as doubled. If it is built from a doubled "
                 "dataset, clear that one."
             )
-        if any(view.states.jobs[id].is_busy for id in writers if id in view.states.jobs):
+        if any(states.jobs[id].is_busy for id in writers if id in states.jobs):
             raise FlowError(f"A job is writing {view.labels[name]}. Wait until its run has ended.")
-        self._store[DatasetTable].clear_doubled(name, self._root, self._clock())
+
+        def clear(job: str, write: Write) -> Write:
+            if status := states.jobs.get(job):
+                write = write.accepted(status.revision, status.job.parameters)
+            return write.cleared(self._clock())
+
+        self._store[DatasetTable].change_writes(name, self._root, clear)
         return name
 
     def _uses_due_time(self, job: Job, record: JobDatasets) -> bool:

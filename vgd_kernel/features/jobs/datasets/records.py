@@ -23,6 +23,9 @@ MAX_DAYS = 400
 MAX_DATED_FILES = 24 * MAX_DAYS
 """Files that are remembered for one path with a date, which may have one for each hour."""
 
+FORGOTTEN = ""
+"""The key of the `Origin` that stands for those that are no longer remembered."""
+
 GONE = -2
 """The size in the stamp of a file that was gone when its run ended, such as a temporary one."""
 
@@ -43,6 +46,17 @@ class Day(NamedTuple):
     due_time: str
     read: float
     changed: float
+
+
+class Origin(NamedTuple):
+    """The run that has written the rows of one day or due time, with fields of `RecordedRun`."""
+
+    due_time: str
+    run: str
+    time: float
+    revision: str
+    supplied: tuple[str, ...]
+    parameters: str
 
 
 class DatedFile(NamedTuple):
@@ -82,6 +96,7 @@ class Write(_Record):
         changed_by: The ID of the run that did.
         days: By due date, if the job uses its due time.
         doubled: By due time, when a run appended rows that may have been there already.
+        origins: By day, or by due time if a day has several, for a job that adds one at a time.
     """
 
     access: DatasetAccess
@@ -90,9 +105,20 @@ class Write(_Record):
     changed_by: str
     days: dict[str, Day]
     doubled: dict[str, float] = {}
+    origins: dict[str, Origin] = {}
+
+    def accepted(self, revision: str, parameters: Mapping[str, Any]) -> Write:
+        """Return it as if a job with these steps and parameters had written all of its rows."""
+        origins = {
+            key: x._replace(revision=revision, parameters=parameters_digest(parameters, x.supplied))
+            for key, x in self.origins.items()
+        }
+        return self.model_copy(update={"origins": origins})
 
     def cleared(self, now: float) -> Write:
         """Return it without doubled rows. What was computed from those is then outdated."""
+        if not self.doubled:
+            return self
         dates = {due_time[:10] for due_time in self.doubled}
         days = {d: x._replace(changed=now) if d in dates else x for d, x in self.days.items()}
         update = {"doubled": {}, "changed": now, "changed_by": "", "days": days}
@@ -132,10 +158,12 @@ def with_run(
     *,
     has_watermark: bool = False,
     uses_due_time: bool = False,
+    period: str = "",
 ) -> JobDatasets:
     """Return a job's record with the accesses of a run, whether or not that has succeeded.
 
     ``doubled`` names the datasets to which an earlier attempt may have appended the same rows.
+    ``period`` is the run's day by default, or its due time if the job has several a day.
     """
     supplied = (*run.supplied, run.due_parameter)
     recorded = RecordedRun(
@@ -154,6 +182,7 @@ def with_run(
             by_dataset.setdefault(str(access.dataset), []).append(access)
     writes = dict(record.writes)
     has_day = uses_due_time or run.due_parameter in run.parameters or bool(dated_reads(recorded))
+    period = (period or run.due_time[:10]) if has_day and not has_watermark else ""
     for name, steps in by_dataset.items():
         is_repeat = name in doubled or name in run.appended_before
         if (last := writes.get(name)) and last.access.mode == "append" and last.access.is_changed:
@@ -163,7 +192,13 @@ def with_run(
             is_new = before.due_time != run.due_time
             is_repeat |= before.state in ("failed", "cancelled") and is_new and is_same_input
         writes[name] = _next_write(
-            writes.get(name), steps, run, recorded, has_day=has_day, is_repeat=is_repeat
+            writes.get(name),
+            steps,
+            run,
+            recorded,
+            has_day=has_day,
+            period=period,
+            is_repeat=is_repeat,
         )
     newest = sorted(writes.items(), key=lambda item: item[1].access.time)
     writes = dict(newest[-MAX_WRITES - len(by_dataset) :])
@@ -220,6 +255,7 @@ def _next_write(
     recorded: RecordedRun,
     *,
     has_day: bool,
+    period: str,
     is_repeat: bool,
 ) -> Write:
     access = reduce(DatasetAccess.followed_by, steps)
@@ -235,8 +271,18 @@ def _next_write(
     doubled = dict(earlier.doubled) if earlier and access.mode != "replace" else {}
     if is_repeat and changed and access.mode == "append":
         doubled = dict([*doubled.items(), (run.due_time, changed)][-MAX_DAYS:])
+    origin = Origin(
+        run.due_time, run.id, access.time, recorded.revision, recorded.supplied, recorded.parameters
+    )
+    origins = _origins(earlier.origins if earlier else {}, access, period, origin)
     write = Write(
-        access=access, run=run.id, changed=changed, changed_by=run.id, days=days, doubled=doubled
+        access=access,
+        run=run.id,
+        changed=changed,
+        changed_by=run.id,
+        days=days,
+        doubled=doubled,
+        origins=origins,
     )
     if earlier is None:
         return write
@@ -244,7 +290,23 @@ def _next_write(
     latest = max(write, earlier, key=lambda each: each.access.time)
     change = max(write, earlier, key=lambda each: each.changed)
     update = {"changed": change.changed, "changed_by": change.changed_by}
-    return latest.model_copy(update={**update, "days": days, "doubled": doubled})
+    parts = {"days": days, "doubled": doubled, "origins": origins}
+    return latest.model_copy(update={**update, **parts})
+
+
+def _origins(
+    earlier: dict[str, Origin], access: DatasetAccess, period: str, origin: Origin
+) -> dict[str, Origin]:
+    """Return the origins of a dataset's rows after a write; ``period`` is empty if it has none."""
+    if access.mode == "append" and (not period or (period in earlier and not access.is_changed)):
+        return earlier
+    if access.mode == "replace" or not period:
+        return {}
+    # the same due time has another period after a change of the schedule
+    others = {key: x for key, x in earlier.items() if x.due_time != origin.due_time}
+    origins = sorted((others | {period: origin}).items())
+    forgotten = {FORGOTTEN: origins[0][1]} if len(origins) > MAX_DAYS else {}
+    return forgotten | dict(origins[-MAX_DAYS:])
 
 
 def with_moved_paths(body: str, old: str, new: str) -> str:

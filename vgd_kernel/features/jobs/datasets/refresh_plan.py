@@ -213,7 +213,7 @@ def _stale_days(
     due_times: dict[str, Reason | None] = {}
     for reason in reasons:
         is_own_file = reason.kind == "changed" and not reason.by
-        if reason.kind in ("failed", "overdue", "due_time") or is_own_file:
+        if reason.kind in ("failed", "overdue", "edited", "due_time") or is_own_file:
             due_times.setdefault(reason.due_time, reason)
     for step in sorted(after, key=lambda each: -_seconds(each.due_time)):
         day = step.due_time[:10]  # it fills the days that its inputs do

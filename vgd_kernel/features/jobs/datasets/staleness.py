@@ -11,13 +11,14 @@ A dataset is stale if
 An append or upsert of no rows changes nothing, and a run's own writes do not outdate it. If a job
 fills a dataset day by day, the first rule holds for each due date, so that tonight's run does not
 hide last week's correction. Nor does it hide a day that failed or was canceled, or whose file has
-changed on disk. A local file that was deleted is stale too.
+changed on disk, or that older steps have written. A deleted local file is stale too.
 
 Among datasets that feed each other, the latest change always outdates one of them. That does not
 travel around the cycle, though a cause from outside reaches all of its members once.
 
 A dataset is unknown if it is not stale, and its run's datasets are not fully known, that run has
-not ended, its rows may be doubled, or an input is unknown.
+not ended, its rows may be doubled, it has rows of older steps that no run can replace, or an input
+is unknown.
 """
 
 from collections import defaultdict
@@ -30,10 +31,12 @@ from typing import Literal, Protocol
 from vgd_kernel.features.jobs.datasets.graphs import components, reachable
 from vgd_kernel.features.jobs.datasets.lineage import Lineage, Writer
 from vgd_kernel.features.jobs.datasets.records import (
+    FORGOTTEN,
     GONE,
     MAX_DAYS,
     DatedFile,
     Day,
+    Origin,
     RecordedRun,
     parameters_digest,
 )
@@ -60,9 +63,9 @@ MIN_GRACE_S, MAX_GRACE_S = 60.0, 3600.0
 State = Literal["fresh", "stale", "unknown", "source"]
 Kind = Literal[
     "failed", "overdue", "changed", "edited", "due_time", "missing", "stale_input",
-    "unknown", "doubled", "unknown_input",
+    "unknown", "doubled", "older_rows", "unknown_input",
 ]  # fmt: skip
-UNCERTAIN = ("unknown", "doubled", "unknown_input")
+UNCERTAIN = ("unknown", "doubled", "older_rows", "unknown_input")
 """The kinds of reasons that do not make a dataset stale."""
 
 
@@ -256,15 +259,7 @@ class Staleness:
             yield _reason("unknown", "The run of job {job} that writes it has not ended.", writer)
         if run.unknown:
             yield _reason("unknown", _UNKNOWN, writer, detail=run.unknown)
-        if edit := self._edit(writer.job, run):
-            record = self.lineage.records[writer.job]
-            successes = (x for id in record.recent if (x := record.runs[id]).state == "succeeded")
-            if all(self._edit(writer.job, each) for each in successes):
-                text = "The {detail} of job {job} have changed since it wrote this."
-                yield _reason("edited", text, writer, detail=edit)
-            elif access.mode == "replace":  # another run may not write it either
-                text = "Job {job} has not written this since its {detail} were changed."
-                yield _reason("unknown", text, writer, detail=edit)
+        yield from self._edit_reasons(name, writer)
         for path in self.jobs[writer.job].earlier_paths:
             for due_time in (days := self._corrected_days(writer, path)):
                 text = "A file that job {job} read has changed on disk: {detail}."
@@ -274,7 +269,39 @@ class Staleness:
         if has_left_file and not self._files.exists(name):
             yield _reason("missing", "The file that job {job} wrote was deleted or moved.", writer)
 
-    def _edit(self, job: str, run: RecordedRun) -> str:
+    def _edit_reasons(self, name: str, writer: Writer) -> Iterator[Reason]:
+        job, write, record = writer.job, writer.write, self.lineage.records[writer.job]
+        edit, older = self._edit(job, writer.run), self.older_rows(name, writer)
+        successes = (x for id in record.recent if (x := record.runs[id]).state == "succeeded")
+        has_run = not all(self._edit(job, each) for each in successes)
+        text = "The {detail} of job {job} have changed since it wrote this."
+        if edit and not has_run and (older or not write.origins):
+            yield _reason("edited", text, writer, detail=edit)
+        elif edit and write.access.mode == "replace":  # another run may not write it either
+            text = "Job {job} has not written this since its {detail} were changed."
+            yield _reason("unknown", text, writer, detail=edit)
+        can_rerun = write.access.mode != "append" and not (edit and has_run)
+        if older and (not can_rerun or FORGOTTEN in older):
+            dates = _dates([each.due_time for each in older.values()])
+            yield _reason("older_rows", _OLDER_ROWS, writer, name, detail=dates)
+        if can_rerun and (periods := older.keys() - {FORGOTTEN}):
+            if not edit:
+                text = "Job {job} was edited after it had written the rows for {detail}."
+            detail = edit or _dates([older[each].due_time for each in periods])
+            first = min(periods)  # the later days run again too, so that their values win
+            for each in (x for period, x in write.origins.items() if period >= first):
+                yield Reason("edited", text, job, "", "", detail, each.due_time, each.run)
+
+    def older_rows(self, name: str, writer: Writer) -> dict[str, Origin]:
+        """Return the origins of the rows that a job would no longer write in the same way."""
+        replaced = _reset(self.lineage.current_writers(name)[0])
+        return {
+            period: each
+            for period, each in writer.write.origins.items()
+            if each.time > replaced and self._edit(writer.job, each)
+        }
+
+    def _edit(self, job: str, run: RecordedRun | Origin) -> str:
         """Return the part of a job that has changed since a run began, if any."""
         status = self.jobs[job]
         if run.revision != status.revision:
@@ -447,6 +474,11 @@ _UNKNOWN = "The datasets of job {job} are not fully known ({detail})."
 _DOUBLED = (
     "Job {job} may have added the rows for {detail} twice. Replace the dataset, or remove the "
     'duplicates and then clear this mark, on the map or with: vgd data clear-doubled "{input}"'
+)
+_OLDER_ROWS = (
+    "Job {job} was edited after it had added the rows for {detail}, and a refresh cannot replace "
+    "them. Replace the dataset, or correct or accept those rows and then clear this mark, on the "
+    'map or with: vgd data clear-doubled "{input}"'
 )
 
 

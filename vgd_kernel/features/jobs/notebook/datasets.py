@@ -53,7 +53,8 @@ class Datasets(list[dict[str, Any]]):
     def clear_doubled(self, name: str | Path) -> dict[str, Any]:
         """Confirm that a dataset no longer has doubled rows, and return it. No data is changed.
 
-        The results that were computed from it become stale, so that a refresh rebuilds them.
+        The results that were computed from those rows become stale, so that a refresh rebuilds
+        them. It also accepts the rows that a job wrote before it was edited.
         """
         return _ShownDataset(connect(space=self._space).clear_doubled(str(name)))
 

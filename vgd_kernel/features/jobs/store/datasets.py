@@ -1,12 +1,12 @@
 """The table of the datasets of jobs; see `vgd_kernel.features.jobs.datasets`."""
 
 import sqlite3
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
 from vgd_kernel.features.jobs.datasets.local_files import with_gone_files
-from vgd_kernel.features.jobs.datasets.records import JobDatasets, with_moved_paths, with_run
+from vgd_kernel.features.jobs.datasets.records import JobDatasets, Write, with_moved_paths, with_run
 from vgd_kernel.features.jobs.model import JobRun
 from vgd_kernel.features.jobs.running.folder import APPENDS
 from vgd_kernel.services.moves import Move
@@ -26,6 +26,7 @@ class RunDatasets:
     doubled: Collection[str] = ()
     has_watermark: bool = False
     uses_due_time: bool = False
+    period: str = ""
 
     @classmethod
     def read(cls, root: Path, run: JobRun) -> RunDatasets:
@@ -50,6 +51,7 @@ class RunDatasets:
             self.doubled,
             has_watermark=self.has_watermark,
             uses_due_time=self.uses_due_time,
+            period=self.period,
         )
 
 
@@ -98,13 +100,13 @@ class DatasetTable:
                 "DELETE FROM job_refresh WHERE NOT EXISTS (SELECT 1 FROM scheduled_job)"
             )
 
-    def clear_doubled(self, name: str, root: Path, now: float) -> None:
-        """Record that a dataset has no doubled rows."""
+    def change_writes(self, name: str, root: Path, change: Callable[[str, Write], Write]) -> None:
+        """Replace each job's write of a dataset with ``change(job ID, write)``."""
         with self._database.transaction() as connection:
             for job, body in connection.execute("SELECT job, body FROM job_datasets").fetchall():
                 record = _parsed(body, root)
-                if (write := record.writes.get(name)) and write.doubled:
-                    writes = record.writes | {name: write.cleared(now)}
+                if write := record.writes.get(name):
+                    writes = record.writes | {name: change(job, write)}
                     cleared = record.model_copy(update={"writes": writes}).model_dump_json()
                     connection.execute(
                         "UPDATE job_datasets SET body = ? WHERE job = ?", (cleared, job)

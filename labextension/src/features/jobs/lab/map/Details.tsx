@@ -64,7 +64,7 @@ export function DatasetDetails(
           </button>
         </div>
       ) : null}
-      {mayRun && reasons.some(({ kind }) => kind === 'doubled') ? (
+      {mayRun && reasons.some(({ kind }) => kind === 'doubled' || kind === 'older_rows') ? (
         <ClearButton key={name} name={name} />
       ) : null}
       {write ? <Facts facts={factsOf(write)} /> : null}
@@ -96,7 +96,7 @@ function ClearButton({ name }: { readonly name: string }): JSX.Element {
       <div className="vgd-side-actions">
         <button
           type="button"
-          title="Confirm that it has no doubled rows. No data is changed."
+          title="Confirm that its rows are right. No data is changed."
           data-testid="dataset-clear-doubled"
           onClick={() => void clear()}
         >
