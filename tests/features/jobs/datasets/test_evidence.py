@@ -273,3 +273,22 @@ async def test_a_result_of_an_earlier_release_is_unknown_and_keeps_its_parameter
     assert (await warehouse.schedule.run(run.job, run.id)).supplied == ("region",)
     await warehouse.go("load")
     assert warehouse.outdated() == {}
+
+
+@pytest.mark.parametrize("order", ["raw log", "log raw"])
+async def test_two_doubled_tables_are_fresh_once_both_are_cleared(warehouse, order):
+    await warehouse.add("load", writes="raw", mode="append", trigger=DAILY)
+    await warehouse.add("log", reads="raw", writes="log", mode="append", after="load")
+    await warehouse.add("mart", reads="raw", writes="mart", mode="upsert", after="load")
+    await warehouse.go("load", FIRST)
+    await warehouse.schedule.run_now(warehouse.ids["load"], due_time=FIRST, append_again=True)
+    await warehouse.idle()
+    await warehouse.go("load", SECOND)
+    for name in order.split():
+        warehouse.schedule.datasets.clear_doubled(name)
+    assert warehouse.outdated() == {"mart": "due_time"}
+    assert reasons(warehouse, "mart") == [
+        f"The doubled rows of raw for {FIRST} were removed after job mart had read them."
+    ]
+    await warehouse.refresh()
+    assert (warehouse.ran, warehouse.outdated()) == ([("mart", FIRST)], {})

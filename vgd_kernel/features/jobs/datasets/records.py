@@ -96,6 +96,7 @@ class Write(_Record):
         changed_by: The ID of the run that did.
         days: By due date, if the job uses its due time.
         doubled: By due time, when a run appended rows that may have been there already.
+        repaired: By due date, when the user confirmed that its doubled rows are gone.
         origins: By day, or by due time if a day has several, for a job that adds one at a time.
     """
 
@@ -105,6 +106,7 @@ class Write(_Record):
     changed_by: str
     days: dict[str, Day]
     doubled: dict[str, float] = {}
+    repaired: dict[str, float] = {}
     origins: dict[str, Origin] = {}
 
     def accepted(self, revision: str, parameters: Mapping[str, Any]) -> Write:
@@ -117,12 +119,9 @@ class Write(_Record):
 
     def cleared(self, now: float) -> Write:
         """Return it without doubled rows. What was computed from those is then outdated."""
-        if not self.doubled:
-            return self
-        dates = {due_time[:10] for due_time in self.doubled}
-        days = {d: x._replace(changed=now) if d in dates else x for d, x in self.days.items()}
-        update = {"doubled": {}, "changed": now, "changed_by": "", "days": days}
-        return self.model_copy(update=update)
+        dates = self.repaired | {due_time[:10]: now for due_time in self.doubled}
+        repaired = dict(sorted(dates.items())[-MAX_DAYS:])
+        return self.model_copy(update={"doubled": {}, "repaired": repaired})
 
 
 class JobDatasets(_Record):
@@ -290,7 +289,10 @@ def _next_write(
     latest = max(write, earlier, key=lambda each: each.access.time)
     change = max(write, earlier, key=lambda each: each.changed)
     update = {"changed": change.changed, "changed_by": change.changed_by}
-    parts = {"days": days, "doubled": doubled, "origins": origins}
+    repaired = {} if access.mode == "replace" else dict(earlier.repaired)
+    if changed:
+        repaired.pop(run.due_time[:10], None)
+    parts = {"days": days, "doubled": doubled, "repaired": repaired, "origins": origins}
     return latest.model_copy(update={**update, **parts})
 
 

@@ -354,6 +354,7 @@ class Staleness:
                 text = "Job {job} has not run for {detail} since job {by} wrote {input} for then."
                 reason = _reason("due_time", text, writer, source, other.job, _dates(days))
                 yield from (replace(reason, due_time=due_time) for due_time in days)
+            yield from _repair_reasons(writer, read, source, other)
         if not others:  # SQL that was not understood may be what fills this table
             for job, statement in self._unknown_sql:
                 is_later = job != writer.job and statement.time > read.time
@@ -488,6 +489,20 @@ def _reason(
     return Reason(
         kind, template, writer.job, input, by, detail, writer.run.due_time, writer.write.run
     )
+
+
+def _repair_reasons(
+    writer: Writer, read: DatasetAccess, source: str, upstream: Writer
+) -> Iterator[Reason]:
+    """Yield the removals of an input's doubled rows, except for days with a mark of their own."""
+    write = writer.write
+    marked = {*write.repaired, *(due_time[:10] for due_time in write.doubled)}
+    text = "The doubled rows of {input} for {detail} were removed after job {job} had read them."
+    for date, time in upstream.write.repaired.items():
+        day = None if write.access.mode == "replace" else write.days.get(date)
+        if date not in marked and time > (day.read if day else read.time):
+            reason = _reason("changed", text, writer, source, upstream.job, date)
+            yield replace(reason, kind="due_time", due_time=day.due_time) if day else reason
 
 
 def _dates(due_times: Sequence[str]) -> str:
