@@ -260,7 +260,7 @@ class Execution:
         if run.started is None and (
             earlier := await asyncio.to_thread(self.repeats.earlier, job, run, running)
         ):
-            if not (run.append_again or run.refresh):  # a refresh has asked about its appends
+            if not (run.append_again or run.refresh):  # a refresh's plan has checked that
                 error = await asyncio.to_thread(self.repeats.refusal, job, run, earlier)
                 await self._ended(run, "failed", error=error, error_type=ALREADY_APPENDED)
                 return None

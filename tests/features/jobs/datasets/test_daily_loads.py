@@ -6,6 +6,7 @@ import pytest
 
 from vgd_kernel.features.jobs.datasets import records
 from vgd_kernel.features.jobs.datasets.refreshes import RefreshConflictError
+from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.toolkit.runtime.dataset_recording import stamps
 from vgd_kernel.toolkit.runtime.datasets import Dataset
 from vgd_kernel.toolkit.runtime.watermarks import WATERMARKS, RunWatermarks, Watermark, WatermarkLog
@@ -222,3 +223,37 @@ async def test_forgotten_days_of_older_steps_are_unknown(warehouse, monkeypatch)
     warehouse.edit("load", source="factor = 2")
     await warehouse.refresh()
     assert warehouse.outdated() == {"load": "older_rows"}
+
+
+async def test_a_refresh_skips_a_day_that_is_appended_and_runs_a_missing_one(warehouse):
+    await add_load(warehouse, mode="append")
+    await nights(warehouse, failing=[SECOND])
+    (warehouse.root / f"load-{FIRST}.csv").write_text("99")
+    [remark] = (await warehouse.refresh(confirm="load")).left_out
+    assert f"already appended to load for {FIRST}, which" in remark["reason"]
+    assert (warehouse.ran, warehouse.outdated()) == ([("load", SECOND)], {"load": "due_time"})
+    await warehouse.schedule.run_now(warehouse.ids["load"], due_time=FIRST, append_again=True)
+    await warehouse.idle()
+    warehouse.schedule.datasets.clear_doubled("load")
+    assert warehouse.outdated() == {}
+
+
+async def test_a_plan_says_that_it_doubles_what_a_failed_run_has_appended(warehouse):
+    def load(work):
+        work.write("load", "append")
+        if len(warehouse.ran) == 2:
+            raise TargetError("A later cell failed.")
+
+    await warehouse.add("load", load, trigger=NIGHTLY | {"parameter": "day"})
+    await nights(warehouse)
+    effect = f"doubles the rows that a failed run has added to load for {SECOND}"
+    assert await effects(warehouse) == {"load": ["appends to load", effect]}
+    await warehouse.refresh(confirm="load")
+    assert warehouse.outdated() == {"load": "doubled"}
+
+
+async def test_a_refresh_appends_a_day_again_to_a_table_that_it_replaces(shop):
+    await shop.add("extra", writes="mart", mode="append", trigger=NIGHTLY)
+    await shop.go("extra orders", FIRST)
+    await shop.refresh("mart", confirm="extra")
+    assert [name for name, _ in shop.ran] == ["mart", "extra"]

@@ -4,7 +4,7 @@ A refresh of all datasets also runs the jobs that follow its jobs or compute fro
 refresh of some runs only what they need. Its runs trigger no followers, so the plan is complete.
 """
 
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from datetime import date, datetime
 from pathlib import Path
 from typing import Any, Literal
@@ -13,7 +13,13 @@ from pydantic import BaseModel, Field
 
 from vgd_kernel.features.jobs.datasets.graphs import components, reachable
 from vgd_kernel.features.jobs.datasets.records import Day, JobDatasets
-from vgd_kernel.features.jobs.datasets.staleness import UNCERTAIN, Reason, Staleness, due_on
+from vgd_kernel.features.jobs.datasets.staleness import (
+    UNCERTAIN,
+    Reason,
+    Staleness,
+    dates_text,
+    due_on,
+)
 from vgd_kernel.features.jobs.datasets.views import View
 from vgd_kernel.features.jobs.following import RunDays, counting_zone, day_of, follows_failures
 from vgd_kernel.features.jobs.model import FileTrigger, Job, JobsTrigger, parents_of
@@ -54,7 +60,11 @@ class Refresh(BaseModel):
         return self.model_dump(exclude={"cause": True, "steps": {"__all__": {"repeats"}}})
 
 
-def plan_refresh(view: View, days: RunDays, names: Collection[str] = ()) -> Refresh:
+type Loaded = Callable[[Step, Job], Mapping[str, bool]]
+"""Returns the datasets that have a step's rows already, each with whether that run succeeded."""
+
+
+def plan_refresh(view: View, days: RunDays, loaded: Loaded, names: Collection[str] = ()) -> Refresh:
     """Plan a refresh of the datasets with these full names; by default, of all."""
     states, jobs = view.states, view.states.jobs
     causes = _causes(states, names)
@@ -73,7 +83,7 @@ def plan_refresh(view: View, days: RunDays, names: Collection[str] = ()) -> Refr
     left_out: dict[str, str] = {}
     for job in order:
         after = [each for each in steps if each in upstream[job]]
-        waits_for = [each for each in left_out if each in upstream[job]]
+        waits_for = [each for each in left_out if each in upstream[job] and each not in steps]
         if job not in needed:
             if after:
                 left_out[job] = "The chosen datasets do not need it."
@@ -82,7 +92,10 @@ def plan_refresh(view: View, days: RunDays, names: Collection[str] = ()) -> Refr
         elif job in causes or after:
             before = [step for each in after for step in steps[each]]
             effects = _effects(view, job) + _waits(days, jobs[job].job, before)
-            steps[job] = _steps(view, job, causes.get(job, {}), before, effects)
+            own = _steps(view, job, causes.get(job, {}), before, effects)
+            own, remark = _without_repeats(view, own, loaded, steps)
+            steps |= {job: own} if own else {}
+            left_out |= {job: remark} if remark else {}
     rows = [{"job": id, "name": jobs[id].job.name, "reason": why} for id, why in left_out.items()]
     return Refresh(steps=[step for each in steps.values() for step in each], left_out=rows)
 
@@ -195,6 +208,41 @@ def _steps(
         for due in sorted(due_times, key=_seconds)
         for reason in [due_times[due] or main]
     ]
+
+
+def _without_repeats(
+    view: View, steps: list[Step], loaded: Loaded, planned: Collection[str]
+) -> tuple[list[Step], str]:
+    """Return a job's steps without the days that it has appended, and a remark about those."""
+    states, id = view.states, steps[0].job
+
+    def keeps_rows(name: str) -> bool:
+        writers = states.lineage.current_writers(name)
+        is_replaced = any(first in planned for first, _ in _refills(states, name))
+        is_missing = any(each.kind == "missing" for each in states.reasons.get(name, ()))
+        return any(each.job == id for each in writers) and not (is_replaced or is_missing)
+
+    kept, skipped, partial, labels = [], [], [], set[str]()
+    for step in steps:
+        appends = {k: v for k, v in loaded(step, states.jobs[id].job).items() if keeps_rows(k)}
+        labels |= {view.labels[name] for name in appends}
+        if any(appends.values()):
+            skipped.append(step.due_time)
+        else:
+            kept.append(step)
+            partial += [step.due_time] if appends else []
+    names = ", ".join(sorted(labels))
+    for step in kept if partial else ():  # a job is confirmed as a whole
+        step.effects = [
+            *step.effects,
+            f"doubles the rows that a failed run has added to {names} for {dates_text(partial)}",
+        ]
+    remark = (
+        f"It has already appended to {names} for {dates_text(skipped)}, which a refresh does not "
+        "repeat. To reload a day, delete its rows, run the job for it with append_again=True "
+        "(--append-again in a terminal), and clear the mark for doubled rows."
+    )
+    return kept, remark if skipped else ""
 
 
 def _stale_days(

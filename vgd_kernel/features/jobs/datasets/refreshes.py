@@ -71,7 +71,7 @@ class Refreshes:
         view = await asyncio.to_thread(self._catalog.view)
         days = await asyncio.to_thread(RunDays.of, self._store)
         full_names = [view.find(name) for name in names]
-        refresh = await asyncio.to_thread(plan_refresh, view, days, full_names)
+        refresh = await asyncio.to_thread(plan_refresh, view, days, self._loaded, full_names)
         for step in refresh.steps:
             step.parameters, _ = await asyncio.to_thread(
                 self._parameters, step, view.states.jobs[step.job].job
@@ -168,6 +168,14 @@ class Refreshes:
             refresh=refresh.id, due_time=step.due_time, due_parameter=due_parameter,
             parameters=parameters, supplied=tuple(supplied),
         )  # fmt: skip
+
+    def _loaded(self, step: Step, job: Job) -> dict[str, bool]:
+        """See `Loaded`. A run that has expired counts as a success."""
+        loaded: dict[str, bool] = {}
+        for each in self._execution.repeats.earlier(job, self._new_run(Refresh(), step, job)):
+            run = self._store[RunTable].get(each.run)
+            loaded[each.dataset] = loaded.get(each.dataset) or not run or run.state == "succeeded"
+        return loaded
 
     def _results_of_parents(self, job: Job) -> dict[str, Any]:
         """Return the latest results of the jobs that a job follows, as its trigger passes them."""

@@ -212,7 +212,9 @@ class Staleness:
                 due for due, time in writer.write.doubled.items() if time > _reset(current[0])
             ]
             if doubled:
-                self._add(name, _reason("doubled", _DOUBLED, writer, name, detail=_dates(doubled)))
+                self._add(
+                    name, _reason("doubled", _DOUBLED, writer, name, detail=dates_text(doubled))
+                )
         for writer in (each for each in current if each.job in self.jobs):
             for reason in self._write_reasons(name, writer):
                 self._add(name, reason)
@@ -238,7 +240,7 @@ class Staleness:
         for state, outcome in (("failed", "failed"), ("cancelled", "was canceled")):
             text = f"The last run of job {{job}} for {{detail}} {outcome}."
             runs = [run for run in gaps if run.state == state]
-            dates = _dates([run.due_time for run in runs])
+            dates = dates_text([run.due_time for run in runs])
             for run in runs:  # a refresh needs each day, and a view shows equal texts once
                 yield Reason("failed", text, writer.job, "", "", dates, run.due_time, run.id)
         # a failure no longer matters once another job has replaced the dataset
@@ -263,7 +265,7 @@ class Staleness:
         for path in self.jobs[writer.job].earlier_paths:
             for due_time in (days := self._corrected_days(writer, path)):
                 text = "A file that job {job} read has changed on disk: {detail}."
-                detail = f"{PurePath(path).name}, for {_dates(days)}"
+                detail = f"{PurePath(path).name}, for {dates_text(days)}"
                 yield replace(_reason("due_time", text, writer, detail=detail), due_time=due_time)
         has_left_file = any(each.path == name and each.size != GONE for each in access.files)
         if has_left_file and not self._files.exists(name):
@@ -282,12 +284,12 @@ class Staleness:
             yield _reason("unknown", text, writer, detail=edit)
         can_rerun = write.access.mode != "append" and not (edit and has_run)
         if older and (not can_rerun or FORGOTTEN in older):
-            dates = _dates([each.due_time for each in older.values()])
+            dates = dates_text([each.due_time for each in older.values()])
             yield _reason("older_rows", _OLDER_ROWS, writer, name, detail=dates)
         if can_rerun and (periods := older.keys() - {FORGOTTEN}):
             if not edit:
                 text = "Job {job} was edited after it had written the rows for {detail}."
-            detail = edit or _dates([older[each].due_time for each in periods])
+            detail = edit or dates_text([older[each].due_time for each in periods])
             first = min(periods)  # the later days run again too, so that their values win
             for each in (x for period, x in write.origins.items() if period >= first):
                 yield Reason("edited", text, job, "", "", detail, each.due_time, each.run)
@@ -347,12 +349,12 @@ class Staleness:
         is_dated = source == str(read.dataset) and DATE.search(source)
         if is_dated and (days := self._corrected_days(writer, source)):
             text = "{input} has changed on disk for {detail} since job {job} read it."
-            reason = _reason("due_time", text, writer, source, detail=_dates(days))
+            reason = _reason("due_time", text, writer, source, detail=dates_text(days))
             yield from (replace(reason, due_time=due_time) for due_time in days)
         for other in others:
             if other.job != writer.job and (days := self._outdated_days(writer, other)):
                 text = "Job {job} has not run for {detail} since job {by} wrote {input} for then."
-                reason = _reason("due_time", text, writer, source, other.job, _dates(days))
+                reason = _reason("due_time", text, writer, source, other.job, dates_text(days))
                 yield from (replace(reason, due_time=due_time) for due_time in days)
             yield from _repair_reasons(writer, read, source, other)
         if not others:  # SQL that was not understood may be what fills this table
@@ -505,7 +507,7 @@ def _repair_reasons(
             yield replace(reason, kind="due_time", due_time=day.due_time) if day else reason
 
 
-def _dates(due_times: Sequence[str]) -> str:
+def dates_text(due_times: Sequence[str]) -> str:
     dates = sorted({due[:10] for due in due_times})
     return ", ".join(dates[:3]) + (f" and {len(dates) - 3} more" if len(dates) > 3 else "")
 
