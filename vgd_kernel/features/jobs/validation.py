@@ -19,6 +19,7 @@ from vgd_kernel.features.jobs.model import (
     Job,
     JobRun,
     JobsTrigger,
+    JobTrigger,
     Notify,
     NoTrigger,
     OnceTrigger,
@@ -166,6 +167,9 @@ class JobValidator:
         values = self.values(job, job.parameters)
         if isinstance(job.trigger, EventTrigger) and job.trigger.parameter:
             self._check_parameter(job, job.trigger.parameter)
+        is_new = stored is None or stored.trigger != trigger
+        if is_new and isinstance(trigger, JobTrigger | JobsTrigger) and trigger.parameter:
+            self._check_results_parameter(job, trigger.parameter)
         if isinstance(trigger, TimeTrigger) and trigger.parameter:
             self._check_due_parameter(job, trigger.parameter, now)
         refuse_no_effect(job, stored)
@@ -229,6 +233,17 @@ class JobValidator:
             known = self.form(job.target)["parameters"] or ()
             if name not in [each["name"] for each in known]:
                 raise FieldError(("trigger.parameter", str(error))) from error
+
+    def _check_results_parameter(self, job: Job, name: str) -> None:
+        """Refuse a parameter that is meant for a day or other text, and would get a dictionary."""
+        declared = (read_parameters(self.path(job.target)) or {}).get(name)
+        if declared and (declared.time_type or (declared.kind == "str" and declared.default)):
+            text = (
+                f"{name!r} would receive the upstream results as a dictionary, but its default is "
+                "text or a date. For the run's day, remove this option and read the environment "
+                "variable VGD_DUE_TIME. For the results, make the default {}."
+            )
+            raise FieldError(("trigger.parameter", text))
 
     def _check_due_parameter(self, job: Job, name: str, now: float) -> None:
         self._check_parameter(job, name)

@@ -292,3 +292,13 @@ async def test_two_doubled_tables_are_fresh_once_both_are_cleared(warehouse, ord
     ]
     await warehouse.refresh()
     assert (warehouse.ran, warehouse.outdated()) == ([("mart", FIRST)], {})
+
+
+async def test_a_follower_s_parameter_for_a_day_does_not_get_the_upstream_results(warehouse):
+    await warehouse.add("load", trigger=DAILY)
+    await warehouse.add("mart", after="load")
+    notebook = warehouse.root / "mart.ipynb"
+    notebook.write_text(notebook.read_text().replace("day: str = ''", f"day = '{FIRST}'"))
+    trigger = {"kind": "job", "job": warehouse.ids["load"], "parameter": "day"}
+    with pytest.raises(FlowError, match="VGD_DUE_TIME"):
+        await warehouse.schedule.change(warehouse.ids["mart"], {"trigger": trigger})
