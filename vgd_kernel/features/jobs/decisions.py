@@ -188,7 +188,7 @@ def overwrite_warning(retried: JobRun, runs: Iterable[JobRun]) -> str:
     state = "has succeeded" if run.state == "succeeded" else f"is {run.state}"
     return (
         f"A later run {state} ({run.id}, due {run.due_time or utc_text(run.scheduled)}). "
-        "This retry may overwrite its files with older data."
+        "This run may overwrite its files with older data."
     )
 
 

@@ -1184,9 +1184,10 @@ components:
               run: {type: string, description: The run ID; empty until it is queued.}
               state: {type: string, enum: [planned, running, succeeded, failed, cancelled, skipped]}
               error: {type: string}
+        unknown: {type: array, items: {type: string}, description: The labels of the chosen datasets whose state was unknown when it was planned.}
         left_out:
           type: array
-          description: The affected jobs that do not run.
+          description: The affected jobs that do not run, or that skip days which they have appended.
           items:
             type: object
             required: [job, name, reason]

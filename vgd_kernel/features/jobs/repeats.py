@@ -34,8 +34,8 @@ from vgd_kernel.toolkit.runtime.datasets import DATASETS, DatasetAccess, read_ac
 from vgd_kernel.toolkit.runtime.watermarks import WATERMARKS, WatermarkLog
 
 HOW_TO_CONFIRM = (
-    "To run it anyway, confirm that in the Jobs panel, or pass append_again=True "
-    "(--append-again in a terminal)."
+    "To run it anyway, delete the earlier rows first. Then confirm the run in the Jobs panel, or "
+    "pass append_again=True (--append-again in a terminal)."
 )
 
 

@@ -108,9 +108,10 @@ async def test_the_command_shows_the_plan_and_needs_yes_to_append(stale_mart, co
     assert "appends to shop.public.totals" in await data("refresh --dry-run")
     assert "Add --yes to confirm" in await data("refresh totals", expect=1)
     assert "succeeded" in await data("refresh totals --yes")
-    assert await data("refresh") == "Nothing is stale.\n"
+    assert "these are unknown: shop.public.totals." in await data("refresh")
     assert 'vgd data clear-doubled "shop.public.totals"' in await data("show totals")
     assert "(table): fresh" in await data("clear-doubled totals")
+    assert await data("refresh") == "Nothing is stale.\n"
 
 
 async def test_python_shows_the_plan_and_needs_confirmation_to_append(stale_mart, connected):

@@ -67,6 +67,7 @@ CASES = {
     "c = duckdb.connect('d.duckdb'); rows.to_sql('a', c); pd.read_sql('FROM a', c); c.close()": (
         "read d.duckdb/main.a, replace d.duckdb/main.a"
     ),
+    "open(pd.__file__).close()": "",
     "duckdb.connect().execute('SELECT 1').df()": "unknown",
     "pd.read_csv(io.StringIO('id\\n1'))": "unknown",
     "rows.to_csv(); rows.to_json(io.StringIO()); rows.to_dict(); rows.to_string()": "",

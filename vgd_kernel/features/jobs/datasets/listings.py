@@ -74,7 +74,11 @@ def step_row(step: Json) -> dict[str, Any]:
 def plan_remarks(plan: Json) -> list[str]:
     """Return the sentences about the jobs that a plan does not run."""
     lines = [f"Job {each['name']} is left out. {each['reason']}" for each in plan["left_out"]]
-    return lines if lines or plan["steps"] else ["Nothing is stale."]
+    if lines or plan["steps"]:
+        return lines
+    if unknown := ", ".join(plan.get("unknown", ())):
+        return [f"Nothing is stale, but these are unknown: {unknown}. `vgd data list` says why."]
+    return ["Nothing is stale."]
 
 
 def effects_text(plan: Json) -> str:

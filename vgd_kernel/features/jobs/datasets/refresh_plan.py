@@ -55,6 +55,7 @@ class Refresh(BaseModel):
     cause: str = ""
     steps: list[Step] = Field(default_factory=list)
     left_out: list[dict[str, str]] = Field(default_factory=list)
+    unknown: list[str] = Field(default_factory=list)
 
     def describe(self) -> dict[str, object]:
         return self.model_dump(exclude={"cause": True, "steps": {"__all__": {"repeats"}}})
@@ -97,7 +98,10 @@ def plan_refresh(view: View, days: RunDays, loaded: Loaded, names: Collection[st
             steps |= {job: own} if own else {}
             left_out |= {job: remark} if remark else {}
     rows = [{"job": id, "name": jobs[id].job.name, "reason": why} for id, why in left_out.items()]
-    return Refresh(steps=[step for each in steps.values() for step in each], left_out=rows)
+    chosen = view.labels.keys() & (names or view.labels)
+    unknown = sorted(view.labels[name] for name in chosen if states.state(name) == "unknown")
+    runs = [step for each in steps.values() for step in each]
+    return Refresh(steps=runs, left_out=rows, unknown=unknown)
 
 
 def _causes(states: Staleness, names: Collection[str]) -> dict[str, dict[str, list[Reason]]]:

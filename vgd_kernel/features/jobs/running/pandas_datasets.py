@@ -372,7 +372,8 @@ class NotebookDatasets:
             elif args[2] & (os.O_WRONLY | os.O_RDWR):
                 self._written.setdefault(absolute_path(name), None)
             elif (path := absolute_path(name)) not in self._opened and Path(path).is_file():
-                self._opened[path] = self._file_read(path)
+                if not (path.endswith(".py") and _is_library(path)):  # a traceback reads those
+                    self._opened[path] = self._file_read(path)
 
     def _add_pattern(self, base: str, pattern: str) -> None:
         full = Path(absolute_path(str(Path(glob.escape(os.path.realpath(base)), pattern))))
@@ -416,7 +417,11 @@ def _location(value: Any) -> str:
 
 def _is_own(code: CodeType) -> bool:
     """Return whether code is the user's, in a cell or a local module."""
-    return not (code.co_filename.startswith(_LIBRARIES) or "-packages" in code.co_filename)
+    return not _is_library(code.co_filename)
+
+
+def _is_library(path: str) -> bool:
+    return path.startswith(_LIBRARIES) or "-packages" in path
 
 
 def _caller(frame: FrameType | None, *packages: str) -> FrameType | None:
