@@ -30,7 +30,7 @@ _VERBS = {
     "list": "list the datasets with their states, writers and readers",
     "show": "show who writes and reads a dataset, when, and why it is stale",
     "refresh": "show the jobs that would update stale datasets, and run them after confirmation",
-    "clear-doubled": "confirm that a dataset with doubled or older rows is right; no data is changed",
+    "clear-doubled": "confirm that a dataset marked for its rows is now right; no data is changed",
 }
 _NAME = "a path, a table, or a full name"
 

@@ -226,7 +226,8 @@ def _without_repeats(
         is_missing = any(each.kind == "missing" for each in states.reasons.get(name, ()))
         return any(each.job == id for each in writers) and not (is_replaced or is_missing)
 
-    kept, skipped, partial, labels = [], [], [], set[str]()
+    kept: list[Step] = []
+    skipped, partial, labels = list[str](), list[str](), set[str]()
     for step in steps:
         appends = {k: v for k, v in loaded(step, states.jobs[id].job).items() if keeps_rows(k)}
         labels |= {view.labels[name] for name in appends}

@@ -277,7 +277,7 @@ class Staleness:
         successes = (x for id in record.recent if (x := record.runs[id]).state == "succeeded")
         has_run = not all(self._edit(job, each) for each in successes)
         text = "The {detail} of job {job} have changed since it wrote this."
-        if edit and not has_run and (older or not write.origins):
+        if edit and not has_run and (older or not self._origins(writer)):
             yield _reason("edited", text, writer, detail=edit)
         elif edit and write.access.mode == "replace":  # another run may not write it either
             text = "Job {job} has not written this since its {detail} were changed."
@@ -299,9 +299,13 @@ class Staleness:
         replaced = _reset(self.lineage.current_writers(name)[0])
         return {
             period: each
-            for period, each in writer.write.origins.items()
+            for period, each in self._origins(writer).items()
             if each.time > replaced and self._edit(writer.job, each)
         }
+
+    def _origins(self, writer: Writer) -> Mapping[str, Origin]:
+        # a run that finds no new rows proposes no watermark, and so may have left an origin
+        return {} if self.jobs[writer.job].has_watermark else writer.write.origins
 
     def _edit(self, job: str, run: RecordedRun | Origin) -> str:
         """Return the part of a job that has changed since a run began, if any."""

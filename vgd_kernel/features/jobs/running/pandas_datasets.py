@@ -371,9 +371,10 @@ class NotebookDatasets:
                 self._add_folder(name)
             elif args[2] & (os.O_WRONLY | os.O_RDWR):
                 self._written.setdefault(absolute_path(name), None)
+            elif name.endswith(".py") and _is_library(name):  # a traceback reads those
+                return
             elif (path := absolute_path(name)) not in self._opened and Path(path).is_file():
-                if not (path.endswith(".py") and _is_library(path)):  # a traceback reads those
-                    self._opened[path] = self._file_read(path)
+                self._opened[path] = self._file_read(path)
 
     def _add_pattern(self, base: str, pattern: str) -> None:
         full = Path(absolute_path(str(Path(glob.escape(os.path.realpath(base)), pattern))))
