@@ -147,6 +147,8 @@ def test_unclear_dates_are_not_compared_as_text():
         (["1.200", "950"], "sum", [951.2, 2150]),
         (["1,200", "1,300", "950"], "max", [1300, 950]),
         (["1.200", "950", "open"], "sum", [951.2, 2150]),
+        (["1,200", "950", "n.v.t."], "sum", [2150, 951.2]),
+        (["1,200", "950", "7", "- 1"], "sum", [2156, 957.2]),
         (["10 €", "$20", "£5"], "max", [20]),
         (["5%", "10", "20%"], "max", [10]),
         (["5", "#REF!", "7"], "mean", [6, 6]),
@@ -265,3 +267,12 @@ def test_a_script_refuses_tomorrows_cell(options):
     Path("in.csv").write_text(today.replace("300", "open"))
     with pytest.raises(ValueError, match="open"):
         exec(script, {})
+
+
+def test_a_stray_beside_an_unclear_separator_is_named_and_the_reader_is_not_advised():
+    rows = reading('site,amount\nA,163\nB,n.v.t.\nC,7\nD,"491,524"\n')
+    text = failure(rows.group_rows(total=TOTAL))
+    assert '"n.v.t." in row 3' in text
+    assert "read table" not in text
+    filtered = failure(rows.filter_rows(col("site") != "B").group_rows(total=TOTAL))
+    assert 'rule.to_number("amount", decimal=".")' in filtered

@@ -104,6 +104,9 @@ def refusal(table: Table, name: str, field: str, problem: str, mask: Any) -> Ref
         setting = "decimal" if problem == "separator" else "date_order"
         is_offered = any(remedy.upstream for remedy in remedies)
         advice = "" if is_offered else f'In "read table", {setting} decides this.'
+        if (is_other := _other_cells(column, problem)).any():
+            others = cells(column, is_other, is_second=table.is_second)
+            advice = f"It is text because it also contains {others}."
     elif remedies:
         advice = "Correct such cells, or filter them out."
     else:
@@ -156,11 +159,11 @@ def _remedies(name: str, problem: str, column: pd.Series[Any], mask: Any) -> Seq
 
 def _choices(name: str, problem: str, column: pd.Series[Any], mask: Any) -> Sequence[Remedy]:
     """Return a remedy for each reading of unclear numbers or dates."""
-    # The reader's settings help only if the rows come from it, and no word keeps the column text.
-    has_words = column[~mask].astype("string").str.contains(r"[^\W\d]{2}").any()
-    is_for_reader = any(current_jumps()) and not has_words
+    # The reader's settings help only if the rows come from it, and nothing keeps the column text.
+    is_for_reader = any(current_jumps()) and not _other_cells(column, problem).any()
     if problem == "separator":
-        if is_for_reader:
+        # A row that was filtered out may be such a cell.
+        if is_for_reader and column.index.isin(range(len(column))).all():
             return notation_remedies("decimal", upstream="read table")
         return [_to_number(text, name, mark, is_stated=True) for mark, text in _DECIMALS.items()]
     parts = column[mask].astype("string").str.extract(r"(\d+)\D(\d+)\D(\d+)").astype(int).max()
@@ -170,6 +173,20 @@ def _choices(name: str, problem: str, column: pd.Series[Any], mask: Any) -> Sequ
         return notation_remedies("dateOrder", orders, upstream="read table")
     firsts = [_FIRST_PARTS[order] for order in orders if order != "ymd"]  # that needs a format
     return [_to_date(_READ_FIRST.format(part), name, part) for part in firsts]
+
+
+def _other_cells(column: pd.Series[Any], problem: str) -> Any:
+    """Return a mask of the cells that stay unreadable with some separator, or any date order."""
+    from vgd_kernel.features.tables.pandas_helpers import notation  # loads pandas
+
+    texts = column.astype("string").str.strip()
+    if problem == "separator":
+        bare = notation.bare_numbers(texts)
+        point, comma = (bare.str.match(notation.number_pattern(mark), na=False) for mark in ".,")
+        is_value = point & comma
+    else:
+        is_value = texts.str.contains(r"\d\D+\d+\D+\d", na=False)
+    return functions()["lost_cells"](column, texts.where(is_value))
 
 
 def notation_remedies(
