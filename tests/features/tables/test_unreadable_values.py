@@ -159,7 +159,7 @@ def test_unclear_dates_are_not_compared_as_text():
         (["2024-01-31", "2024-02-30", "2024-01-01"], "max", ["2024-01-31"] * 2),
         (["24/01/15", "24/02/28"], "max", ["2028-02-24", "2024-02-28"]),
         (["31/01/24", "15/02/24", "soon"], "max", ["2024-02-15"]),
-        (["Jan 5, 2024", "Feb 1, 2024", "soon"], "max", ["2024-02-01"]),
+        (["Jan 5, 2024", "Feb 1, 2024", "soon"], "max", ["2024-02-01"] * 2),
     ],
 )
 def test_each_remedy_works_at_the_first_attempt(cells, function, results):
@@ -276,3 +276,26 @@ def test_a_stray_beside_an_unclear_separator_is_named_and_the_reader_is_not_advi
     assert "read table" not in text
     filtered = failure(rows.filter_rows(col("site") != "B").group_rows(total=TOTAL))
     assert 'rule.to_number("amount", decimal=".")' in filtered
+
+
+@pytest.mark.parametrize("form", ["{}-Dec-2019", "{} DEC 2019 10:30", '"December {}, 2019"'])
+def test_dates_with_a_month_name_are_read_beside_a_word(form):
+    days = "".join(f"{form.format(day)},{day}\n" for day in (12, 3, 14))
+    rows, is_late = reading(f"day,amount\nPending,1\n{days}"), col("day") > "2019-12-05"
+    assert 'contains "Pending" in row 2 instead of a date' in failure(rows.filter_rows(is_late))
+    known = rows.filter_rows(col("day") != "Pending")
+    assert total(known.filter_rows(is_late)) == 26
+    assert known.sort_rows("day").output()["amount"].tolist() == [3, 12, 14]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("form", ["{1}-{0}-2019", "{0} {1}, 2019"])
+def test_dates_with_a_month_name_are_streamed_and_exported_by_value(is_streamed, form):
+    days = [form.format(*day) for day in (("December", 1), ("March", 20), ("July", 3))]
+    pd.DataFrame({"day": days, "amount": [4, 1, 2]}).to_parquet("in.parquet")
+    rows = Flow().read_table("in.parquet")
+    assert rows.sort_rows("day").output()["amount"].tolist() == [1, 2, 4]
+    assert rows.group_rows("day", n=TOTAL).output()["n"].tolist() == [1, 2, 4]
+    assert total(rows.filter_rows(col("day") > "2019-04-01", name="late")) == 6
+    exec(rows.flow.to_python("pandas"), names := {})
+    assert names["late"]["amount"].sum() == 6

@@ -121,9 +121,25 @@ def plain_numbers(values: Any) -> Any:
     return values.astype("string").mask(is_number, bare)
 
 
+def numbered_months(texts: Any) -> Any:
+    """Rewrite 31-Jan-2024 or January 31, 2024 as 2024-01-31."""
+    months = (
+        "jan(?:uary)? feb(?:ruary)? mar(?:ch)? apr(?:il)? may june? july? aug(?:ust)? "
+        "sep(?:t|tember)? oct(?:ober)? nov(?:ember)? dec(?:ember)?"
+    )
+    for number, month in enumerate(months.split(), 1):
+        for start in (rf"(\d\d?)[-./ ]{{0,2}}{month}\.?[-/ ]?", rf"{month}\.? (\d\d?),? "):
+            texts = texts.str.replace(
+                rf"(?i)^{start}(\d{{4}})\b", rf"\2-{number:02}-\1", regex=True
+            )
+    return texts
+
+
 def iso_dates(values: Any) -> Any:
     """Rewrite 31.01.2024 or 1/31/2024 as 2024-01-31, if the column shows which part is the day."""
     texts, pattern = values.astype("string").str.strip(), r"^(\d\d?)[-./](\d\d?)[-./](\d{4})\b"
+    if texts.str.match(rf"[\d./ -]{{0,4}}{MONTH_NAME}.*\d{{4}}", na=False).any():
+        values = texts = numbered_months(texts)
     dates = texts[texts.str.match(pattern, na=False)]
     is_day_first = dates.str.match(r"1[3-9]|[23]\d|\d+\.").any()
     if is_day_first == dates.str.match(r"\d+\D(?:1[3-9]|[23]\d)").any():

@@ -14,6 +14,7 @@ from vgd_kernel.features.tables.pandas_helpers.arithmetic import (
 from vgd_kernel.features.tables.pandas_helpers.gaps import parse_numbers
 from vgd_kernel.features.tables.pandas_helpers.notation import (
     CLOCK,
+    DATE_TEXT,
     UNIT,
     is_clock_text,
     iso_dates,
@@ -207,7 +208,7 @@ def text_rank(values: Any, ignore_case: bool = False, strays: int = 1) -> Any:
 
 def may_be_values(values: Any) -> bool:
     """Return whether enough strings have digits to be ordered as numbers or times."""
-    return matching_share(values, r"\W*\D{0,3}\W*\d.*") >= 0.5
+    return matching_share(values, rf"\W*\D{{0,3}}\W*\d.*|{DATE_TEXT}") >= 0.5
 
 
 def word_rank(values: Any, ignore_case: bool = False) -> Any:
@@ -239,7 +240,7 @@ def sorts_as_words(distinct: Any) -> bool:
     letters = "".join(words.tolist())
     if re.search(r"\d", letters):
         are_padded = words.str.len().nunique() == 1 and words.str.isdigit().all()
-        if not are_padded and matching_share(words, r"\W*\d.*") >= 0.5:
+        if not are_padded and matching_share(words, rf"\W*\d.*|{DATE_TEXT}") >= 0.5:
             return False
     is_plain = letters.isascii() and letters == letters.lower()
     return is_plain or bool(base_letters(words.sort_values()).is_monotonic_increasing)

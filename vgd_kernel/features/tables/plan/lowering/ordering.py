@@ -53,8 +53,7 @@ def holds_words(name: str, *, is_compared: bool = False, needs_values: bool = Fa
     def measure(_: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
         is_filled = pl.col(name).str.contains(r"[^\s\x1c-\x1f]")
         may_be_value = may_be_number(pl.col(name))
-        if needs_values:
-            may_be_value |= pl.col(name).str.contains(rf"^\s*(?:{DATE_TEXT})")
+        may_be_value |= pl.col(name).str.contains(rf"^\s*(?:{DATE_TEXT})")
         errors = [error.upper() for error in FORMULA_ERRORS]
         return table.select(
             rows=may_be_value.sum(),
