@@ -299,3 +299,12 @@ def test_dates_with_a_month_name_are_streamed_and_exported_by_value(is_streamed,
     assert total(rows.filter_rows(col("day") > "2019-04-01", name="late")) == 6
     exec(rows.flow.to_python("pandas"), names := {})
     assert names["late"]["amount"].sum() == 6
+
+
+def test_a_comparison_with_a_date_names_the_numbers_among_the_dates():
+    text = "hired,amount\n39690,1\n2019-01-14,2\n38572,4\n11037,8\n"
+    is_late = col("hired") > "2015-01-01"
+    error = failure(reading(text).filter_rows(is_late))
+    assert '"39690" in row 2, "38572" in row 4, "11037" in row 5 instead of dates' in error
+    compact = "hired,amount\n20150101,1\n2019-01-14,2\n20150102,4\n20141231,8\n"
+    assert total(reading(compact, types={"hired": str}).filter_rows(is_late)) == 6

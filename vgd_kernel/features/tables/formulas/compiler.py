@@ -579,7 +579,8 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     if _may_compare_by_value(sign, left, right):
         _check_text_readings(scope, left, right)
         if sign not in ("==", "!="):
-            left, right = scope.by_value(left), scope.by_value(right)
+            is_date = bool(re.match(r"\d{4}-\d\d-\d\d", str(right.constant)))
+            left, right = scope.by_value(left, meets_date=is_date), scope.by_value(right)
         left, right = scope.alike(left, right)
         return Value(f'compare_text({left.code}, "{sign}", {right.code})', "boolean")
     return _compare_with_operator(scope, sign, left, right)

@@ -188,12 +188,17 @@ class Scope:
         finally:
             self.table = table
 
-    def by_value(self, value: Value) -> Value:
-        """Return text for ``<`` or ``>``, after checking any numbers or dates that it holds."""
+    def by_value(self, value: Value, *, meets_date: bool = False) -> Value:
+        """Return text for ``<`` or ``>``, after checking any numbers or dates that it holds.
+
+        Args:
+            meets_date: The other side is a date, so the numbers are the cells that do not fit.
+        """
         if value.column is None:
             return value
-        require_values(self.chosen_rows, value.column, self.field)
-        return replace(value, code=checked_code(self.chosen_rows, value.code))
+        kind = "date" if meets_date and self.holds_numbers(value) else ""
+        require_values(self.chosen_rows, value.column, self.field, kind)
+        return replace(value, code=checked_code(self.chosen_rows, value.code, kind))
 
     def wrong(self, problem: str, advice: str, span: Span | None) -> FieldError:
         """Return the error for a part of the expression."""

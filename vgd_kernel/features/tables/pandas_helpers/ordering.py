@@ -97,6 +97,9 @@ def compare_text(left: Any, sign: str, right: Any) -> Any:
         kind == "text" and matching_share(left, r"\d{4}-\d\d-\d\d") == 1
     ):  # as text, days match only days
         kind = "date" if order_kind(other.drop_duplicates(), is_compared=True) == "date" else kind
+    is_ordered = sign not in ("==", "!=") and isinstance(right, str)
+    if kind == "number" and is_ordered and re.match(r"\d{4}-\d\d-\d\d", right):
+        kind = "date"  # such as 20240131
     if kind == "number" and is_numeric_text(other):
         return compare_exactly(plain_numbers(left), sign, plain_numbers(other))
     if kind in ("date", "duration") and (times := time_values(other, kind, True)).count():
