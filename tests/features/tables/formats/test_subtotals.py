@@ -198,3 +198,11 @@ def test_an_exported_script_skips_and_refuses_the_same_rows(today, tomorrow):
     Path("a.csv").write_text(tomorrow.replace("North,b,2", "North,b,7"))
     with pytest.raises(ValueError, match="does not add up"):
         exec(script, {})
+
+
+def test_skipping_the_total_is_not_advised_if_the_rows_hold_it_twice():
+    text = "place,units\nAustralia,30\nQLD,10\nVIC,20\nCanada,12\nAB,5\nON,7\nGrand Total,42\n"
+    with pytest.raises(RefusalError, match=r"twice the total in row 8 .* subtotals") as caught:
+        read(text)
+
+    assert [remedy.code for remedy in caught.value.remedies] == ["footer_rows=0"]

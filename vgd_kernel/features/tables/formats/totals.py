@@ -26,6 +26,9 @@ from vgd_kernel.features.tables.refusal import RefusalError, Remedy
 from vgd_kernel.model.errors import BadRows
 
 _DURATION = pa.duration("us")
+_MULTIPLES = {2: "twice", 3: "three times"}
+"""How often the rows of a pivot table with one or two levels of subtotals count each value."""
+
 _STATISTIC = r"(?i)^\W*(?:min|max|count|median|std|average|mean|number|anzahl)"
 
 
@@ -49,6 +52,10 @@ def confirm_total(
             rows = file_rows({number: cells.total[1]}, list(typed), count=1)
             skip = int(reading.guesses["footerRows"])
             keep = 0 if reading.outline.last_subtotal else skip - 1
+            for factor, times in _MULTIPLES.items():
+                is_multiple = any(_adds_up(cells, typed, label, options, factor).values())
+                if is_multiple and len(cells.rows) > factor:  # else it may be their mean
+                    raise _repeated_total(number, label, times, rows, keep)
             raise wrong_total([number], label, rows, skip=skip, keep=keep)
         return False
     if not is_plain_label(label) and (differing or len(cells.rows) < 2):
@@ -75,6 +82,18 @@ def wrong_total(
         f"the total in {row_numbers(lines[:5], rows.count)} ({quoted(label)}) is not the sum of "
         "its rows. Check that the file is complete.",
         *(Remedy(text, f"footer_rows={n}", {"footerRows": str(n)}) for text, n in choices),
+        field="footerRows",
+        rows=rows,
+    )
+
+
+def _repeated_total(line: int, label: str, times: str, rows: BadRows, keep: int) -> RefusalError:
+    """Return the refusal of rows that hold their total several times; skipping it cures nothing."""
+    return RefusalError(
+        f"the rows add up to {times} the total in row {line} ({quoted(label)}), so they seem to "
+        "include subtotals that are not labeled as such. Remove those from the file, or filter "
+        "out the subtotals and the total before you sum.",
+        Remedy("Read all rows for filtering", f"footer_rows={keep}", {"footerRows": str(keep)}),
         field="footerRows",
         rows=rows,
     )
@@ -126,9 +145,9 @@ def _is_certain(cells: Cells, typed: dict[str, TypedColumn], label: str) -> bool
 
 
 def _adds_up(
-    cells: Cells, typed: dict[str, TypedColumn], label: str, options: Options
+    cells: Cells, typed: dict[str, TypedColumn], label: str, options: Options, factor: int = 1
 ) -> dict[str, bool]:
-    """Return, per column, whether the withheld row equals the column's sum or mean."""
+    """Return, per column, whether the withheld row times a factor is the column's sum or mean."""
     assert cells.total is not None, "only then there is a question"
     is_mean = bool(re.match(MEAN, label))
     tolerance = 1e-3 if is_plain_label(label) else 1e-6  # the rows may be rounded
@@ -145,7 +164,10 @@ def _adds_up(
         if is_numeric and isinstance(number, int | float):
             figure = (pc.mean if is_mean else pc.sum)(values.cast(pa.float64(), safe=False))
             verdicts[source.name] = math.isclose(
-                figure.as_py() or 0, number, rel_tol=tolerance, abs_tol=0.05 if is_mean else 1e-9
+                figure.as_py() or 0,
+                number * factor,
+                rel_tol=tolerance,
+                abs_tol=0.05 if is_mean else 1e-9,
             )
     return verdicts
 
