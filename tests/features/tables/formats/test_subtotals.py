@@ -206,3 +206,40 @@ def test_skipping_the_total_is_not_advised_if_the_rows_hold_it_twice():
         read(text)
 
     assert [remedy.code for remedy in caught.value.remedies] == ["footer_rows=0"]
+
+
+JOURNAL = "account,debit,units\nBank,50,{0}\nFees,{0},50\nRent,20,{0}\nBank,{0},20\n"
+
+
+@pytest.mark.parametrize("gap", ["", "-"])
+@pytest.mark.parametrize("notes", ["", "Generated On: 06/03/2025,,\n", "By Ann,,\n\nPage 1,,\n"])
+def test_a_total_without_a_label_is_skipped_if_it_adds_up(gap, notes):
+    text, size = f"{JOURNAL.format(gap)},70,70\n{notes}", 1 + notes.count(",,")
+    reading = read(text)
+
+    assert reading.frame["units"].sum() == 70
+    assert {f'"Footer rows" to {size} to' in warning for warning in reading.warnings} == {True}
+    assert_frame_equal(read(text, footer_rows=size).frame, reading.frame)
+
+
+def test_the_rows_below_one_that_does_not_add_up_stay():
+    reading = read(f"{JOURNAL.format('-')},71,72\nPetty cash,,\n")
+
+    assert (len(reading.frame), reading.warnings) == (6, [])
+
+
+def test_the_warning_of_a_kept_total_counts_the_notes_below_it():
+    text = f"{HEAD}a,x,101\nb,x,202\nc,x,304\nAll,x,607\nSource: ERP\n"
+
+    assert '"Footer rows" to 2 to skip it, or to 1 to keep it' in read(text).warnings[-1]
+    assert read(text, footer_rows=2).frame["units"].sum() == 607
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("is_streamed", [False, True], indirect=True)
+def test_a_large_file_and_its_script_skip_a_total_above_a_note(is_streamed):
+    Path("a.csv").write_text(f"{HEAD}{NORTH * 20_000},,60000\nGenerated today,,\n")
+
+    assert units()[0] == 60_000
+    exec(Flow().read_table("a.csv", name="sales").flow.to_python("pandas"), names := {})
+    assert names["sales"]["units"].sum() == 60_000

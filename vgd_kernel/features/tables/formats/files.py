@@ -103,15 +103,15 @@ def read_file(source: Source, options: Options) -> Reading:
     typed = type_columns(cells, options, reading)
     if cells.total is not None and not confirm_total(cells, typed, options, reading):
         # The withheld row is data and may change the types, so the file is read again with it.
-        footer_rows = int(reading.guesses["footerRows"]) - 1
+        footer_rows = reading.footer_without_total
         whole = read_file(source, replace(options, footer_rows=footer_rows, is_footer_guessed=True))
-        whole.warnings += [*reading.footer_warnings, *kept_total_warnings(cells, typed)]
+        whole.warnings += [*reading.footer_warnings, *kept_total_warnings(cells, typed, reading)]
         return whole
     if format in ("csv", "excel"):
         reading.lines = cells.rows
         reading.spreadsheet_rows = cells.spreadsheet_rows
         if cells.total is None and options.footer_rows is None:
-            reading.warnings += kept_total_warnings(cells, typed)
+            reading.warnings += kept_total_warnings(cells, typed, reading)
     reading.frame = typed_frame(cells, typed, options, reading)
     return reading
 

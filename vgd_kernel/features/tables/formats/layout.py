@@ -405,19 +405,25 @@ def find_footer(
     """
     end, verdict, footer = len(last), "", list[tuple[Row, str]]()
     body = body[: max(1, min(20, len(body) - 1))]
+    size_without_total, doubts = None, list[str]()
     while end and verdict != "maybe total":
         if filled(row := last[end - 1]):
             if options.footer_rows is None:
                 verdict = _classify(last[:end], body)
             else:
                 verdict = "note" if len(footer) < options.footer_rows else "data"
-            if verdict == "maybe data":
-                reading.warnings.append(
+            if verdict == "maybe data" and size_without_total is None:
+                doubts.append(
                     f"The last row ({rows_summary([row])}) may be a note but was read as data. "
-                    'Set "Footer rows" to confirm or change this.'
+                    + footer_advice(skip=len(footer) + 1, keep=len(footer))
                 )
             if verdict.endswith("data"):
-                break
+                if options.footer_rows is not None or not _follows_total(last[:end], body):
+                    reading.warnings += doubts
+                    break
+                verdict = "maybe note"  # if that total adds up
+                if size_without_total is None:
+                    size_without_total = len(footer)
             footer.insert(0, (row, verdict))
         end -= 1
     if options.format == "csv" and not footer:  # a row of separators may be a record
@@ -425,13 +431,38 @@ def find_footer(
     reading.guesses["footerRows"] = str(len(footer))
     if certain := [row for row, each in footer if each == "note"]:
         reading.notes.append(f"Skipped below the table: {rows_summary(certain)}.")
-    if likely := [row for row, each in footer if each == "maybe note"]:
-        reading.footer_warnings.append(
-            f'Skipped below the table: {rows_summary(likely)}. Set "Footer rows" to confirm or '
-            "change this."
-        )
-        reading.warnings += reading.footer_warnings
+    reading.warnings += _footer_warnings(footer)
+    if verdict == "maybe total":
+        size = len(footer) - 1 if size_without_total is None else size_without_total
+        reading.footer_without_total = size
+        reading.footer_warnings = [*doubts, *_footer_warnings(footer[len(footer) - size :])]
     return len(last) - end, verdict == "maybe total"
+
+
+def footer_advice(*, skip: int, keep: int) -> str:
+    """Return the sentence that gives the number of footer rows for each reading of a row."""
+    return f'Set "Footer rows" to {skip} to skip it, or to {keep} to keep it.'
+
+
+def _footer_warnings(footer: Sequence[tuple[Row, str]]) -> list[str]:
+    """Warn of the skipped rows that may be data."""
+    if not (likely := [row for row, verdict in footer if verdict == "maybe note"]):
+        return []
+    return [
+        f'Skipped below the table: {rows_summary(likely)}. Set "Footer rows" to {len(footer)} to '
+        "confirm this, or lower to keep rows."
+    ]
+
+
+def _follows_total(rows: Sequence[Row], body: Sequence[Row]) -> bool:
+    """Return whether the last rows are phrases below what may be a total without a label."""
+    for at in range(len(rows) - 1, -1, -1):
+        places = filled(row := rows[at])
+        is_phrase = places == [0] and not is_value(row[0]) and " " in row[0].strip()
+        if places and not is_phrase:
+            is_unlabelled = places[0] > 0 and not _is_summary(row)
+            return is_unlabelled and _classify(rows[: at + 1], body) == "maybe total"
+    return False
 
 
 def is_record(row: Row) -> bool:
@@ -459,8 +490,14 @@ def _classify(rows: Sequence[Row], body: Sequence[Row]) -> _Verdict:
     if is_comment(row) and len(row) != width:
         return "note" if _divider(rows) else "maybe note"
     usual = [at for at, n in Counter(at for each in body for at in filled(each)).items() if n > 1]
-    is_unlabelled = places[0] > min(usual, default=places[0]) and set(places) <= values
-    return "maybe total" if is_unlabelled else "data"
+    amounts = set(filled(_without_markers(row)))
+    are_values = amounts and amounts <= value_columns(list(map(_without_markers, body)))
+    return "maybe total" if are_values and places[0] > min(usual, default=places[0]) else "data"
+
+
+def _without_markers(row: Row) -> Row:
+    """Return a row with empty cells in place of markers such as a dash."""
+    return ["" if text_of(cell).strip().lower() in NO_VALUE else cell for cell in row]
 
 
 def _classify_lone_text(rows: Sequence[Row], body: Sequence[Row], values: set[int]) -> _Verdict:

@@ -228,7 +228,8 @@ class Reading:
         repeats: The same rows of the whole table, as bitmaps.
         units: By column, the unit in a skipped row or in a number format.
         arguments: Arguments for pandas' reader of the format.
-        footer_warnings: The warnings about rows that were skipped at the end.
+        footer_without_total: The number of footer rows if the withheld total turns out to be data.
+        footer_warnings: The warnings about the last rows in that case.
         outline: The rows around the data of a text or sheet.
         irregularity: Why no plain pandas call gives the same table; empty if one does.
         is_cut: Reading stopped at `Options.most_rows`.
@@ -259,6 +260,7 @@ class Reading:
     repeats: dict[str, bytes] = field(default_factory=dict)
     units: dict[str, str] = field(default_factory=dict)
     arguments: dict[str, Any] = field(default_factory=dict)
+    footer_without_total: int = 0
     footer_warnings: list[str] = field(default_factory=list)
     outline: Outline = field(default_factory=Outline)
     irregularity: str = ""

@@ -11,7 +11,7 @@ import pyarrow.compute as pc
 
 from vgd_kernel.features.tables.formats.cells import Cells, column_of, text_of
 from vgd_kernel.features.tables.formats.column_readers import TypedColumn, type_column
-from vgd_kernel.features.tables.formats.layout import filled, is_plain_label
+from vgd_kernel.features.tables.formats.layout import filled, footer_advice, is_plain_label
 from vgd_kernel.features.tables.formats.numbers import count, matches
 from vgd_kernel.features.tables.formats.options import (
     Options,
@@ -68,7 +68,10 @@ def confirm_total(
     text = f"Row {number} ({quoted(label)}) was skipped as a total"
     if differing:
         text += f", but does not add up in {listed(differing)}"
-    reading.warnings.append(f'{text}. Set "Footer rows" to confirm or change this.')
+    advice = footer_advice(
+        skip=int(reading.guesses["footerRows"]), keep=reading.footer_without_total
+    )
+    reading.warnings.append(f"{text}. {advice}")
     return True
 
 
@@ -99,7 +102,7 @@ def _repeated_total(line: int, label: str, times: str, rows: BadRows, keep: int)
     )
 
 
-def kept_total_warnings(cells: Cells, typed: dict[str, TypedColumn]) -> list[str]:
+def kept_total_warnings(cells: Cells, typed: dict[str, TypedColumn], reading: Reading) -> list[str]:
     """Warn of a last row that stays: "Total" with other numbers, or the sum under another label."""
     if cells.total is not None:
         number, label = _withheld_label(cells)
@@ -114,9 +117,10 @@ def kept_total_warnings(cells: Cells, typed: dict[str, TypedColumn]) -> list[str
         is_mean = re.match(MEAN, label) and count(pc.equal(labels, label)) == 1
         if label in cells.categories or not (is_mean or any(map(_ends_with_sum, numbers))):
             return []
+    skip = int(reading.guesses["footerRows"]) + (cells.total is None)
     return [
         f"Row {number} ({quoted(label)}) may be a total but was read as data, so sums may count "
-        'values twice. Set "Footer rows" to confirm or change this.'
+        f"values twice. {footer_advice(skip=skip, keep=skip - 1)}"
     ]
 
 

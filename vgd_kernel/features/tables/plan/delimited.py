@@ -295,8 +295,14 @@ def _check_file(file: File, excerpt: Source, options: Options, work: Work) -> _C
     if any(_has(line.removeprefix(b"\xef\xbb\xbf"), rf"\A{layout.row()}\z") for line in header):
         raise NotScannedError("a repeated header could not be distinguished from the data")
     label = body.splitlines()[-1].decode().split(layout.separator)[0].strip('"')
+    is_filled = reading.frame.notna()
+    records = is_filled[is_filled.iloc[:, 1:].any(axis=1)]  # without the notes below a total
+    is_note_last = len(records) and records.index[-1] != is_filled.index[-1]
     if options.footer_rows is None and (
-        not label or re.match(TOTAL, label) or re.match(MEAN, label)
+        (is_note_last and not records.iloc[-1, 0])
+        or not label
+        or re.match(TOTAL, label)
+        or re.match(MEAN, label)
     ):
         raise NotScannedError("the last row may be a total")
     numbers = reading.frame.select_dtypes("number", exclude="timedelta").astype("float64").abs()
