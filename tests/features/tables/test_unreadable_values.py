@@ -308,3 +308,31 @@ def test_a_comparison_with_a_date_names_the_numbers_among_the_dates():
     assert '"39690" in row 2, "38572" in row 4, "11037" in row 5 instead of dates' in error
     compact = "hired,amount\n20150101,1\n2019-01-14,2\n20150102,4\n20141231,8\n"
     assert total(reading(compact, types={"hired": str}).filter_rows(is_late)) == 6
+
+
+def test_a_conversion_takes_the_separator_from_the_cells_or_asks_for_it():
+    text = "site;amount\nA;733\nB;2.590\nC;.\nD;Fussnote\n"
+    error = failure(reading(text, decimal=",").clean_table(rule.to_number("amount")))
+    assert '"2.590" in row 3' in error
+    assert 'set decimal=","' in error
+    for decimal, expected in ((",", 3323), (".", 735.59)):
+        assert (
+            total(reading(text).clean_table(rule.to_number("amount", decimal=decimal))) == expected
+        )
+    assert total(reading(f"{text}E;0,5\n").clean_table(rule.to_number("amount"))) == 3323.5
+
+
+@pytest.mark.integration
+def test_a_streamed_or_exported_conversion_checks_the_separator(is_streamed):
+    def converted(*cells):
+        pd.DataFrame({"amount": cells}).to_parquet("in.parquet")
+        return Flow().read_table("in.parquet").clean_table(rule.to_number("amount"))
+
+    assert total(converted("2.590", "0,5")) == 2590.5
+    assert total(rows := converted("2.500", "0.25")) == 2.75
+    exec(script := rows.flow.to_python("pandas"), {})
+    assert "may mark decimals" in failure(converted("2.590", "733"))
+    for cells in (("2.590", "733"), ("2.590", "0,5")):
+        converted(*cells)
+        with pytest.raises(ValueError, match="decimal separator"):
+            exec(script, {})

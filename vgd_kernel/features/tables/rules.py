@@ -98,13 +98,17 @@ class Rules(Symbol):
         return Rule(code, {"action": "replace", "columns": _names(columns), **first, "more": more})
 
     def to_number(
-        self, *columns: Names, decimal: Literal[".", ","] = ".", mixed_units: bool = False
+        self,
+        *columns: Names,
+        decimal: Literal["auto", ".", ","] = "auto",
+        mixed_units: bool = False,
     ) -> Rule:
         """Convert text such as "$1,234.50" to numbers, and other text to empty cells.
 
-        ``decimal`` is the decimal separator. ``mixed_units`` accepts several currencies.
+        ``decimal`` is the decimal separator, which by default the cells must show.
+        ``mixed_units`` accepts several currencies.
         """
-        options = {"decimal": decimal != "." and decimal, "mixed_units": mixed_units}
+        options = {"decimal": decimal != "auto" and decimal, "mixed_units": mixed_units}
         row = {"columns": _names(*columns), "decimal": decimal, "mixedUnits": mixed_units}
         return Rule(self._call_code("to_number", *columns, **options), {"action": "number", **row})
 

@@ -30,6 +30,7 @@ from vgd_kernel.features.tables.steps.reads import Reads
 from vgd_kernel.features.tables.steps.row_relations import ChosenRows, RowRelation
 from vgd_kernel.features.tables.steps.step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.steps.table import Table, literal
+from vgd_kernel.features.tables.steps.unreadable import DECIMALS, PROBLEMS
 from vgd_kernel.features.tables.steps.warned_cells import cells
 from vgd_kernel.model import Phrase, Rows
 from vgd_kernel.model.fields import Item, Text
@@ -86,7 +87,7 @@ class Cleaning(Item):
     value: Text = Field(default="", title="Value")
     to: Text = Field(default="", title="With", description="Leave empty to clear the cell.")
     more: list[Replacement] = Field(default=[], title="More values")
-    decimal: Literal[".", ","] = Field(default=".", title="Number format")
+    decimal: Literal["auto", ".", ","] = Field(default=".", title="Number format")
     by: ColumnNames = Field(default=[], title="Group by")
     keep_words: bool = Field(
         default=False,
@@ -270,7 +271,11 @@ class Cleaning(Item):
         if table.kind(name) != "text" and table.frame is not None:
             return numbers(table, name, f"{field}.decimal")
         code = texts(table, name) if self.mixed_units else _in_one_unit(table, name, field)
-        code = f"number_text({code}, {literal(self.decimal)})"
+        decimal: str = self.decimal
+        if decimal == "auto":
+            decimal = _evident_decimal(table, name, f"{field}.decimal")
+            code = f"expect_decimal({code}, {literal(decimal)})"
+        code = f"number_text({code}, {literal(decimal)})"
         warn_of_rounding(table, code, name)
         advice = "Choose the number format, or choose another column."
         return converted(
@@ -344,7 +349,8 @@ class CleanTable(TableStep):
             "rules.more": hint(widget="hidden", when={"action": ["replace"]}),
             "rules.mixedUnits": hint(when={"action": ["number"]}),
             "rules.decimal": hint(
-                labels={".": "1,234.5", ",": "1.234,5"}, when={"action": ["number"]}
+                labels={"auto": "Detect", ".": "1,234.5", ",": "1.234,5"},
+                when={"action": ["number"]},
             ),
         },
     )
@@ -464,6 +470,20 @@ def _in_one_unit(table: Table, name: str, field: str) -> str:
             rows=refused_rows(frame, name, mask),
         )
     return f"expect_one_unit({texts(table, name)})"
+
+
+def _evident_decimal(table: Table, name: str, field: str) -> str:
+    """Return the decimal separator that a column's cells show, unless they leave it open."""
+    if (frame := table.frame) is None:
+        return "."
+    if (mask := functions()["unclear_numbers"](frame[name])).any():
+        raise RefusalError(
+            f'Column "{name}" {PROBLEMS["separator"].format(cells(frame[name], mask))}.',
+            *(Remedy(text, f"decimal={literal(x)}", {field: x}) for x, text in DECIMALS.items()),
+            field=field,
+            rows=refused_rows(frame, name, mask),
+        )
+    return str(functions()["decimal_of"](frame[name]))
 
 
 def _with_orders(table: Table, rule: Cleaning, dtypes: dict[Any, Any]) -> str:

@@ -67,6 +67,12 @@ def unclear_numbers(values: Any) -> Any:
     return cells_among(values, strings[point & comma] if point.sum() == comma.sum() else [])
 
 
+def decimal_of(values: Any) -> str:
+    """Return the decimal separator with which most cells are numbers; in a tie, the point."""
+    bare = bare_numbers(distinct_strings(values).str.strip())
+    return max(".,", key=lambda mark: bare.str.match(number_pattern(mark)).sum())
+
+
 def unclear_dates(values: Any) -> Any:
     """Return a mask of cells such as 01/02/2024, unless another shows which part is the day."""
     strings = distinct_strings(values)
@@ -126,7 +132,20 @@ def expect_one_unit(texts: Any) -> Any:
     return texts
 
 
+def expect_decimal(texts: Any, decimal: str) -> Any:
+    """Return strings that are about to become numbers, after checking their decimal separator."""
+    is_wrong = unclear_numbers(texts)
+    if decimal_of(texts) != decimal:
+        is_wrong = texts.str.contains(r"\d[.,]\d", na=False)
+    refuse_cells(
+        texts, is_wrong, "an unclear or new decimal separator", "Choose it and export again."
+    )
+    return texts
+
+
 __all__ = (
+    "decimal_of",
+    "expect_decimal",
     "expect_one_unit",
     "expect_values",
     "intended_kind",

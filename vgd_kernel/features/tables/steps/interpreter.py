@@ -1,10 +1,10 @@
 """A restricted interpreter for the pandas expressions that table steps generate.
 
 A flow runs the same code that ``flow.to_python()`` prints, except for the helpers that
-`_callables` replaces: ``integer_math``, ``expect_filled``, ``expect_format``, ``expect_negatable``,
-``expect_one_unit``, ``expect_text`` and ``expect_values``. In a script, they raise an error for
-data that the exported code would get wrong. A run skips them, because the step checks each table
-while it writes its code.
+`_callables` replaces: ``integer_math``, ``expect_decimal``, ``expect_filled``, ``expect_format``,
+``expect_negatable``, ``expect_one_unit``, ``expect_text`` and ``expect_values``. In a script, they
+raise an error for data that the exported code would get wrong. A run skips them, because the step
+checks each table while it writes its code.
 
 User input appears in the code only as literals. Even so, it is not passed to ``eval``: the
 interpreter supports only calls, operators and the attributes listed here, none of which reaches a
@@ -109,6 +109,7 @@ def _callables() -> dict[str, Any]:
     helpers = functions()
     unguarded = {
         "integer_math": helpers["apply_operator"],
+        "expect_decimal": lambda texts, decimal: texts,
         "expect_filled": lambda values, is_required: values,
         "expect_format": lambda texts, format, unread: texts,
         "expect_negatable": lambda values: values,

@@ -22,13 +22,13 @@ if TYPE_CHECKING:
 _MAX_MARKERS = 5
 """More distinct words than this are no markers for a missing value."""
 
-_PROBLEMS = {
+PROBLEMS = {
     "units": "mixes currencies or units: {}",
     "separator": "has numbers whose separator may mark decimals or thousands: {}",
     "order": "has dates whose order of day, month and year is unclear: {}",
     "notation": "has dates that would be compared as text: {}",
 }
-_DECIMALS = {".": "Read it with a decimal point", ",": "Read it with a decimal comma"}
+DECIMALS = {".": "Read it with a decimal point", ",": "Read it with a decimal comma"}
 _READ_FIRST = "Read the {} first"
 _FIRST_PARTS = {"dmy": "day", "mdy": "month", "ymd": "year"}
 
@@ -67,7 +67,7 @@ def require_values(table: Table, name: str, field: str, kind: str = "", parsed: 
         return
     if table.strays == "ignore" and problem == "separator":
         warn_of_unclear_separator(table, name)
-    elif table.strays == "refuse" or problem in _PROBLEMS:
+    elif table.strays == "refuse" or problem in PROBLEMS:
         raise refusal(table, name, field, problem, mask)
 
 
@@ -92,7 +92,7 @@ def refusal(table: Table, name: str, field: str, problem: str, mask: Any) -> Ref
     column = table.frame[source or name]
     places = cells(column, mask, is_second=table.is_second)
     expected = f"a {problem}" if mask.sum() == 1 else f"{problem}s"
-    seen = _PROBLEMS.get(problem, f"contains {{}} instead of {expected}").format(places)
+    seen = PROBLEMS.get(problem, f"contains {{}} instead of {expected}").format(places)
     remedies = _remedies(source, problem, column, mask) if source else []
     if column[mask].isin([UNCALCULATED]).any():
         advice = "Open and save the workbook in a spreadsheet application, to calculate formulas."
@@ -100,7 +100,7 @@ def refusal(table: Table, name: str, field: str, problem: str, mask: Any) -> Ref
         advice = 'Extract the unit with "dates and text", to calculate with each one separately.'
     elif problem == "notation":
         advice = ""
-    elif problem in _PROBLEMS:
+    elif problem in PROBLEMS:
         setting = "decimal" if problem == "separator" else "date_order"
         is_offered = any(remedy.upstream for remedy in remedies)
         advice = "" if is_offered else f'In "read table", {setting} decides this.'
@@ -135,10 +135,11 @@ def _input_column(table: Table, name: str, mask: Any) -> str:
 
 def _remedies(name: str, problem: str, column: pd.Series[Any], mask: Any) -> Sequence[Remedy]:
     if problem == "units":
-        return [_to_number("Drop the units", name, _decimal_of(column), mixed_units=True)]
+        is_unclear = functions()["unclear_numbers"](column).any()
+        return [_to_number("Drop the units", name, "." if is_unclear else "auto", mixed_units=True)]
     if problem == "notation":
         return [_to_date("Convert the column", name, "auto")]
-    if problem in _PROBLEMS:
+    if problem in PROBLEMS:
         return _choices(name, problem, column, mask)
     remedies, texts = [], column[mask].astype("string").str.strip()
     are_few = mask.sum() <= column[~mask].astype("string").str.contains(r"\d").sum()
@@ -147,7 +148,7 @@ def _remedies(name: str, problem: str, column: pd.Series[Any], mask: Any) -> Seq
         remedies.append(Remedy("Read them as empty", code, {"naValues": markers}, "read table"))
     label = "Convert the column and leave other text empty"
     if problem == "number" and are_few:
-        remedies.append(_to_number(label, name, _decimal_of(column)))
+        remedies.append(_to_number(label, name, "auto"))
     elif problem == "date" and functions()["intended_kind"](column) == "date":
         remedies.append(_to_date(label, name, "auto"))
     elif problem == "duration" and are_few:
@@ -165,7 +166,7 @@ def _choices(name: str, problem: str, column: pd.Series[Any], mask: Any) -> Sequ
         # A row that was filtered out may be such a cell.
         if is_for_reader and column.index.isin(range(len(column))).all():
             return notation_remedies("decimal", upstream="read table")
-        return [_to_number(text, name, mark, is_stated=True) for mark, text in _DECIMALS.items()]
+        return [_to_number(text, name, mark) for mark, text in DECIMALS.items()]
     parts = column[mask].astype("string").str.extract(r"(\d+)\D(\d+)\D(\d+)").astype(int).max()
     limits = {"dmy": (31, 12, 9999), "mdy": (12, 31, 9999), "ymd": (99, 12, 31)}
     orders = [order for order, limit in limits.items() if (parts.to_numpy() <= limit).all()]
@@ -193,7 +194,7 @@ def notation_remedies(
     doubt: str, orders: Sequence[str] = ("dmy", "mdy"), *, upstream: str = ""
 ) -> list[Remedy]:
     """Return the reader's settings that resolve a `Rule.doubt`."""
-    argument, labels = "decimal", _DECIMALS
+    argument, labels = "decimal", DECIMALS
     if doubt == "dateOrder":
         argument = "date_order"
         labels = {order: _READ_FIRST.format(_FIRST_PARTS[order]) for order in orders}
@@ -203,21 +204,11 @@ def notation_remedies(
     ]
 
 
-def _decimal_of(column: pd.Series[Any]) -> str:
-    """Return the decimal separator with which most cells are numbers."""
-    from vgd_kernel.features.tables.pandas_helpers import notation  # loads pandas
-
-    bare = notation.bare_numbers(column.astype("string").dropna().drop_duplicates().str.strip())
-    return max(".,", key=lambda mark: bare.str.match(notation.number_pattern(mark)).sum())
-
-
-def _to_number(
-    label: str, name: str, decimal: str, *, is_stated: bool = False, mixed_units: bool = False
-) -> Remedy:
+def _to_number(label: str, name: str, decimal: str, *, mixed_units: bool = False) -> Remedy:
     """Return the remedy that converts a column before the step."""
     rule: dict[str, Any] = {"action": "number", "columns": [name], "decimal": decimal}
     arguments = literal(name)
-    if is_stated or decimal != ".":
+    if decimal != "auto":
         arguments += f", decimal={literal(decimal)}"
     if mixed_units:
         rule["mixedUnits"] = True

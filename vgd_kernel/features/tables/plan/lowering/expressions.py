@@ -296,6 +296,13 @@ class Translator:
                 self.checks.append(holds_words(value.name, is_compared=name != "expect_text"))
                 self.is_row_wise = False
                 return self.term(column)
+            case ast.Call(ast.Name("expect_decimal"), [column, _]):
+                # `_parsed` refuses the cells that need the other separator.
+                texts = self.term(column)
+                is_unclear = texts.raw.str.contains(r"^\D*[1-9]\d{0,2}[.,]\d{3}\D*$")
+                is_clear = texts.raw.str.contains(r"\d[.,]\d") & ~is_unclear
+                self.checks.append(refuse_if(is_unclear.any() & ~is_clear.any(), _NEEDS_ALL))
+                return texts
             case ast.Call(ast.Name("expect_one_unit"), [column]):
                 units = self.parse(f"number_units({ast.unparse(column)})")
                 self.checks.append(holds_one_unit(units.exact))
