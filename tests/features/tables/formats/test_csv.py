@@ -116,3 +116,13 @@ def test_a_row_that_is_wider_than_the_header_is_refused(row):
 @pytest.mark.parametrize("rows", ["a,1,\nb,2,\n", "a,1\nb,2,\nc,3\n", "a,1\nb\nc,3\n"])
 def test_a_final_separator_or_a_short_row_is_not_refused(rows):
     assert read_csv("k,v\n" + rows, is_strict=True).frame.shape == (rows.count("\n"), 2)
+
+
+def test_a_final_separator_after_an_amount_in_its_column_is_not_refused():
+    text = "day,action,amount\n1,Buy,-$30.05\n2,Sell,$70.10\n3,,$10.00,\n4,Sell,$1.00\n"
+    assert read_csv(text, is_strict=True).frame["amount"].tolist() == [-30.05, 70.1, 10, 1]
+
+
+def test_a_space_may_follow_the_sign_before_a_currency():
+    text = 'item,amount\na,£67.40\nb,- £3.00\nc,"+ £1,100.00"\n'
+    assert read_csv(text).frame["amount"].tolist() == [67.4, -3, 1100]

@@ -12,6 +12,8 @@ from vgd_kernel.features.tables.formats.layout import (
     column_names,
     filled,
     find_footer,
+    is_value,
+    value_columns,
 )
 from vgd_kernel.features.tables.formats.misfits import report_misfit
 from vgd_kernel.features.tables.formats.options import (
@@ -143,11 +145,13 @@ def _shifted(numbers: list[int], by_line: dict[int, Row], width: int) -> list[in
     if not padded or 2 * len(padded) > len(numbers):
         return []  # the file ends its rows with a separator
     may_end_empty = any(by_line[number][width - 1 :] == [""] for number in numbers)
-    return [
-        number
-        for number in padded
-        if by_line[number][width - 1] != "" and (may_end_empty or "" in by_line[number][:width])
-    ]
+    ends_with_value = width - 1 in value_columns([by_line[number] for number in numbers[:20]])
+
+    def is_shifted(row: Row) -> bool:
+        is_in_place = ends_with_value and is_value(row[width - 1])  # in a column that has no gaps
+        return row[width - 1] != "" and (may_end_empty or ("" in row[:width] and not is_in_place))
+
+    return [number for number in padded if is_shifted(by_line[number])]
 
 
 def _empty_records(rows: Sequence[Row], header: Header, options: Options) -> list[int]:

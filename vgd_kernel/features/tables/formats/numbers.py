@@ -21,8 +21,8 @@ from vgd_kernel.features.tables.pandas_helpers.notation import (
 )
 
 _SHAPE = re.compile(
-    rf"[(+\-−–]?(?:(?:{UNIT})[{SPACES}]*[(\-−]?)?[.,]?\d[\d.,{GROUPING}]*(?:[eE][-+]?\d+)?"
-    rf"[-)]?[{SPACES}]*(?:{UNIT})?[-)]?|[-+]?[iI]nf(?:inity)?"
+    rf"[(+\-−–]?(?:[{SPACES}]*(?:{UNIT})[{SPACES}]*[(\-−]?)?[.,]?\d[\d.,{GROUPING}]*"
+    rf"(?:[eE][-+]?\d+)?[-)]?[{SPACES}]*(?:{UNIT})?[-)]?|[-+]?[iI]nf(?:inity)?"
 )
 _CODE = r"^-?0\d+$|^\+\d{8,}$"
 """Digits that are not a quantity: a postal code or a phone number."""

@@ -18,7 +18,7 @@ CLOCK = rf"(?:[-+]?\d+:[0-5]\d(?::[0-5]\d(?:\.\d+)?)?(?:{HALF_DAY})?|(?:0?[1-9]|
 GROUPING = f"'’{SPACES}"
 BARE_STEPS = (
     ("[−–]", "-"),
-    (rf"^([-+(]?)(?:{UNIT})[{SPACES}]*", r"\1"),
+    (rf"^([-+(]?)[{SPACES}]*(?:{UNIT})[{SPACES}]*", r"\1"),
     (rf"[{SPACES}]*(?:{UNIT})([-)]?)$", r"\1"),
     (r"(\d),-$", r"\1,00"),  # a price without cents
     (r"(\d)\.-$", r"\1.00"),
