@@ -298,7 +298,7 @@ def test_dates_with_a_month_name_are_streamed_and_exported_by_value(is_streamed,
     assert rows.group_rows("day", n=TOTAL).output()["n"].tolist() == [1, 2, 4]
     assert total(rows.filter_rows(col("day") > "2019-04-01", name="late")) == 6
     exec(rows.flow.to_python("pandas"), names := {})
-    assert names["late"]["amount"].sum() == 6
+    assert names["late"]["total"].item() == 6
 
 
 def test_a_comparison_with_a_date_names_the_numbers_among_the_dates():
@@ -329,7 +329,8 @@ def test_a_streamed_or_exported_conversion_checks_the_separator(is_streamed):
         return Flow().read_table("in.parquet").clean_table(rule.to_number("amount"))
 
     assert total(converted("2.590", "0,5")) == 2590.5
-    assert total(rows := converted("2.500", "0.25")) == 2.75
+    rows = converted("2.500", "0.25")
+    assert total(rows) == 2.75
     exec(script := rows.flow.to_python("pandas"), {})
     assert "may mark decimals" in failure(converted("2.590", "733"))
     for cells in (("2.590", "733"), ("2.590", "0,5")):
