@@ -276,6 +276,7 @@ def test_a_stray_beside_an_unclear_separator_is_named_and_the_reader_is_not_advi
     assert "read table" not in text
     filtered = failure(rows.filter_rows(col("site") != "B").group_rows(total=TOTAL))
     assert 'rule.to_number("amount", decimal=".")' in filtered
+    assert "read table" not in filtered
 
 
 @pytest.mark.parametrize("form", ["{}-Dec-2019", "{} DEC 2019 10:30", '"December {}, 2019"'])

@@ -102,7 +102,7 @@ def refusal(table: Table, name: str, field: str, problem: str, mask: Any) -> Ref
         advice = ""
     elif problem in PROBLEMS:
         setting = "decimal" if problem == "separator" else "date_order"
-        is_offered = any(remedy.upstream for remedy in remedies)
+        is_offered = any(remedy.upstream or problem == "separator" for remedy in remedies)
         advice = "" if is_offered else f'In "read table", {setting} decides this.'
         if (is_other := _other_cells(column, problem)).any():
             others = cells(column, is_other, is_second=table.is_second)
