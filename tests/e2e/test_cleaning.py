@@ -27,7 +27,8 @@ pytestmark = [pytest.mark.e2e, pytest.mark.shared]
 TRIPS = """from vgd_kernel import Flow
 
 flow = Flow("trips")
-flow.read_table("trips.csv", name="read").write_table("trips-out.csv", name="write")
+trips = flow.read_table("trips.csv", types={"price": "number"}, on_misfit="warn", name="read")
+trips.write_table("trips-out.csv", name="write")
 flow"""
 
 CLEANING = """.filter_rows(col("status") != "test")

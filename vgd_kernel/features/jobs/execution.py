@@ -261,8 +261,8 @@ class Execution:
             earlier := await asyncio.to_thread(self.repeats.earlier, job, run, running)
         ):
             if not (run.append_again or run.refresh):  # a refresh's plan has checked that
-                error = await asyncio.to_thread(self.repeats.refusal, job, run, earlier)
-                await self._ended(run, "failed", error=error, error_type=ALREADY_APPENDED)
+                refused = await asyncio.to_thread(self.repeats.refusal, job, run, earlier)
+                await self._ended(run, "failed", error=refused, error_type=ALREADY_APPENDED)
                 return None
             datasets = tuple(dict.fromkeys(each.dataset for each in earlier))
             run = run.model_copy(update={"appended_before": datasets})

@@ -420,7 +420,7 @@ class Schedule:
         """Warn if a manual run, by default one for now, makes a scheduled one a repeat."""
         job, guard = await self.get(id), self._execution.repeats
         run = run or JobRun(id="", job=id, scheduled=self._clock(), parameters=job.parameters)
-        if not run.id and await asyncio.to_thread(guard.earlier, job, run):
+        if not run.id and await asyncio.to_thread(lambda: bool(guard.earlier(job, run))):
             return []  # the request is refused, and says more
         warning = await asyncio.to_thread(guard.upcoming_warning, job, run)
         return [warning] if warning else []

@@ -58,6 +58,7 @@ FEATURE = Feature(
         "reports.pages.shell",
         "reports.pdf",
         "row_hashes",
+        "steps.file_rows",
         "steps.frames",
         "steps.matcher",
         "steps.step",

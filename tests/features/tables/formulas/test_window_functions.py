@@ -137,7 +137,7 @@ def test_the_functions_that_run_in_pandas_are_as_in_polars(window, seed):
 def test_released_names_keep_their_meaning_in_a_group():
     price, units, word = map(pl.col, ("price", "units", "word"))
     pairs = [
-        (col("price").rank(), price.rank("min", descending=True)),
+        (col("price").rank(descending=True), price.rank("min", descending=True)),
         (col("price").previous(2), price.shift(2)),
         (col("units").running_sum(), units.cum_sum()),
         (col.row_number(), pl.int_range(pl.len()) + 1),

@@ -46,11 +46,11 @@ class Catalog:
         # first, so that a run that ends meanwhile is in the records
         unfinished = [run for run, _ in runs.unfinished()]
         records = self._store[DatasetTable].all(self._root)
-        for run in unfinished:  # what they have committed counts already
-            record = records.get(run.job) or JobDatasets()
-            own = RunDatasets.read(self._root, run)
-            if own.accesses and run.id not in record.runs:
-                records[run.job] = own.added_to(record)
+        for active in unfinished:  # what they have committed counts already
+            record = records.get(active.job) or JobDatasets()
+            own = RunDatasets.read(self._root, active)
+            if own.accesses and active.id not in record.runs:
+                records[active.job] = own.added_to(record)
 
         busy, last = {run.job for run in unfinished}, runs.last()
         successes, now = runs.newest_times("succeeded"), self._clock()

@@ -410,7 +410,7 @@ class Staleness:
             by_day[file.due_time].append(FileStamp(path, file.size, file.mtime_ns))
         by_day.pop(writer.run.due_time, None)
         is_table = any(read.listing == "table" for read in writer.run.reads)
-        late = {}
+        late: dict[str, str] = {}
         for due_time, stamps in sorted(by_day.items()):
             read = DatasetAccess(
                 Dataset("file", "file", pattern), "read", "", max(x.mtime_ns for x in stamps) / 1e9,

@@ -143,7 +143,7 @@ class Attempts:
         is_skippable = self._can_skip and (is_exactly_once or self._is_guarded)
         digests: list[str] = []
         if not are_events and (is_skippable or self._feeds_insert):
-            digests = await asyncio.to_thread(list[str], map(self._digest, values))
+            digests = await asyncio.to_thread(lambda: list(map(self._digest, values)))
         if digests and self._feeds_insert:
             self._staged += sum(int(derived_id(each), 16) for each in digests)
             self._record(_STAGED, _MARK, self._name, f"{self._staged:x}")

@@ -49,7 +49,7 @@ def summed_runs(cells: pd.DataFrame, totals: pd.DataFrame) -> Any:
     for level in (0 * at, totals["column"], totals["label"]):
         yield at.groupby(level).shift(1).fillna(0)
         yield at.groupby(level).shift(-1).fillna(len(cells))
-    for name, column in cells.drop(index=at).ffill().items():
+    for name, column in cells.drop(index=totals.index).ffill().items():
         if column.str.contains(r"^[-+0-9.,]*$").all() and name not in {*totals["column"]}:
             continue  # equal amounts are no group
         starts = np.append(0, column.index[column.ne(column.shift())])

@@ -224,7 +224,7 @@ class Upstream:
                 payload = self._result(node, ())[1][port]
         if payload is None:
             payload = (self.last.sent_by(node.id, port) or {}).get("payload")
-        if not is_table(payload):
+        if payload is None or not is_table(payload):
             raise FlowError(f"The table of “{node.label}” is not known. Run the flow.")
         return plain_table(payload.head(PREVIEW_ROWS))
 

@@ -580,7 +580,8 @@ def _check_totals(block: pl.DataFrame, lines: range, warnings: list[str]) -> Non
     # The name of a first row's group is in the block before.
     is_subtotal = totals["is_candidate"] | ((totals.index == 0) & ~totals["is_plain"])
     if is_subtotal.any():
-        raise NotScannedError(f"row {lines[is_subtotal.idxmax()]:,} may be a subtotal")
+        first = lines[is_subtotal.index[is_subtotal][0]]
+        raise NotScannedError(f"row {first:,} may be a subtotal")
     warnings[:] = warnings or category_warnings(totals, lines)
 
 
