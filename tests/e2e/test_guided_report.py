@@ -35,7 +35,7 @@ R2,20/11/2026 23:56,Old Town,completed,22,"£1,050.52",
 R3,12/11/2026 17:16,Old Town,refunded,86,£19.81,
 R4,09/11/2026 02:08,Airport,refunded,9,£41.64,"flat tire, swapped
 bike"
-R5,08/11/2026 11:24,Airport,completed,30,£4O.10,
+R5,08/11/2026 11:24,Airport,completed,30,n/a,
 """ + "".join(
     f"R{n},03/11/2026 14:41,{('Airport', 'Old Town')[n % 2]},completed,41,£{n}.25,\n"
     for n in range(6, 60)
@@ -48,7 +48,7 @@ BARS = "chart => chart.calcdata[0].map((bar, at) => [chart._fullData[0].x[at], b
 def expected_sums() -> dict[str, float]:
     sums = defaultdict(Decimal)
     for _, _, station, status, _, fare, _ in list(csv.reader(io.StringIO(RENTALS)))[3:]:
-        if status == "completed" and "O" not in fare:
+        if status == "completed" and fare != "n/a":
             sums[station] += Decimal(fare[1:].replace(",", ""))
     return {station: float(total) for station, total in sums.items()}
 

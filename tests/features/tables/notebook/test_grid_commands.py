@@ -27,7 +27,7 @@ def ask(flow, question, **args):
 def read(cells, other="x", **settings):
     Path("a.csv").write_text("a;b\n" + "".join(f"{cell};{other}\n" for cell in cells.split()))
     flow = Flow()
-    return flow, flow.read_table("a.csv", **settings)
+    return flow, flow.read_table(Path("a.csv").absolute(), **settings)
 
 
 @pytest.mark.parametrize(
