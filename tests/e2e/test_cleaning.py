@@ -72,7 +72,7 @@ def test_cancel_takes_back_a_step_and_a_warning_leads_to_its_rows(lab: Lab, page
     editor.get_by_role("button", name="Show 10 rows").click()
     rows = find("data-pane-rows")
     expect(rows.get_by_test_id("data-size")).to_have_text("10 rows × 4 columns")
-    expect(rows.get_by_role("gridcell").first).to_have_text("ask")
+    expect(rows.get_by_role("gridcell").first).to_have_text("empty")
     picture(page, "cleaning-warned-rows")
 
 

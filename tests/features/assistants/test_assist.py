@@ -137,7 +137,7 @@ def test_values_in_runs_pins_files_and_errors_are_sent_only_with_consent(server,
     (tmp_path / "staff.csv").write_text("surname,password\nLovelace,swordfish\n")
     flow["in"] >> flow.add("python", id="f", code="int(msg['payload']['town'])")
     flow.pin(flow.add("python", id="pinned"), pd.DataFrame({"illness": ["measles"], "n": [1]}))
-    flow.run().send("in", {"payload": {"town": "Bergen", "apiKey": "k-12345"}})
+    flow.run(pins=True).send("in", {"payload": {"town": "Bergen", "apiKey": "k-12345"}})
     assert flow.live.wait(PATIENCE_S)
     private, shared = (sent(server, flow, "Use staff.csv.", samples=each) for each in (False, True))
     for name in ("surname (text)", "illness", "town: str", "f failed: ValueError"):

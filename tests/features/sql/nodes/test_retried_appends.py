@@ -127,7 +127,8 @@ def test_mariadb_keeps_no_record(attempt):
 
 @only(POSTGRESQL)
 @pytest.mark.exhaustive
-def test_a_staging_table_of_the_same_name_is_another_table(attempt):
+def test_a_staging_table_of_the_same_name_is_another_table(desk, attempt):
+    desk.rows("CREATE SCHEMA IF NOT EXISTS staging")
     staging = {"table": "staging.@", "if_exists": "replace"}
     steps = staging, "INSERT INTO public.@ SELECT * FROM staging.@"
     assert attempt(*steps) == attempt(*steps) == ([1, 2], [GUARDED])

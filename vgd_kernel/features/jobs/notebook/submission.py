@@ -118,10 +118,11 @@ class Submission:
             for job in namesakes
             if job["id"] in switching or runs_file(job, Path(target), self._server, self._space)
         ]
+        replaced: Sequence[Json]
         if self._replace:
             replaced = twins or (namesakes if is_named else [])
         else:
-            replaced = [] if self._receipt else list(self._updated_among(twins, is_named=is_named))
+            replaced = [] if self._receipt else self._updated_among(twins, is_named=is_named)
         if self._receipt:
             job = self._update(self.previous, target, self._receipt.settings)
         elif len(replaced) > 1:
