@@ -6,7 +6,7 @@ import pytest
 
 import vgd_kernel as vgd
 from vgd_kernel.features.jobs.model import FieldError
-from vgd_kernel.features.jobs.running.notebook_parameters import UntaggedError
+from vgd_kernel.features.jobs.running.notebook_parameters import UntaggedError, notebook_parameters
 from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.features.jobs.running.targets import typed_values
 
@@ -79,3 +79,9 @@ async def test_a_run_is_refused_if_the_tag_was_removed_since(tmp_path):
     notebook = write(tmp_path / "a.ipynb", "region = 'North'")
     with pytest.raises(UntaggedError):
         await Runner((), {}).run(notebook, SOUTH, run="r", folder=tmp_path / "r", progress=print)
+
+
+def test_a_notebook_that_was_saved_before_its_kernel_answered_has_its_parameters():
+    cell = {"cell_type": "code", "source": "town = 'Oslo'", "metadata": {"tags": ["parameters"]}}
+    notebook = {"cells": [cell], "metadata": {"language_info": {"name": ""}}}
+    assert list(notebook_parameters(notebook)) == ["town"]

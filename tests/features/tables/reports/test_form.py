@@ -110,9 +110,8 @@ async def test_a_submission_sends_one_message_of_typed_values():
 
 
 async def test_an_upload_is_read_as_read_table_reads_it_and_other_files_are_bytes(folder):
-    content = "Orders\n\nzip;Größe;day\n01067;1,5;03/04/2024\n10115;2,25;05/06/2024\n".encode(
-        "cp1252"
-    )
+    rows = "01067;1,5;03/04/2024\n04109;3,5\n10115;2,25;05/06/2024\n"  # a short row warns
+    content = f"Orders\n\nzip;Größe;day\n{rows}".encode("cp1252")
     (folder / "a.csv").write_bytes(content)
     reader = node("read", "read table", "end", path="a.csv")
     async with serving(form("end", fields=[ORDERS]), reader, node("end", "debug")) as site:

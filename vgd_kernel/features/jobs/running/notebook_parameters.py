@@ -100,7 +100,8 @@ def code_of(notebook: Mapping[str, Any]) -> list[str]:
 
 def notebook_parameters(notebook: Mapping[str, Any]) -> dict[str, Parameter] | None:
     """Return the parameters of a notebook by name, None when its language is not Python."""
-    if notebook["metadata"].get("language_info", {}).get("name", "python") != "python":
+    # JupyterLab saves an empty name until the kernel has answered
+    if (notebook["metadata"].get("language_info", {}).get("name") or "python") != "python":
         return None
     first = _tagged_index(notebook)
     return {} if first is None else _parse("".join(notebook["cells"][first].get("source", "")))

@@ -116,14 +116,6 @@ const jobsPlugin: JupyterFrontEndPlugin<void> = {
   }
 };
 
-interface SavedCell {
-  readonly source: string;
-  readonly metadata: { readonly tags?: readonly string[] };
-}
-
-const TAG_SAVE_MS = 60_000;
-const TAG_POLL_MS = 250;
-
 /** Goes through the editor, so that an open notebook has no conflict with its file. */
 async function tagParameters(app: JupyterFrontEnd, path: string, index: number): Promise<void> {
   const opened: unknown = await app.commands.execute('docmanager:open', {
@@ -132,23 +124,15 @@ async function tagParameters(app: JupyterFrontEnd, path: string, index: number):
   });
   const { context, content } = opened as NotebookPanel;
   await context.ready;
-  const savedCells = async (): Promise<SavedCell[]> => {
-    const saved = await app.serviceManager.contents.get(path, { type: 'notebook', content: true });
-    return (saved.content as { cells: SavedCell[] }).cells;
-  };
-  const { source } = (await savedCells())[index] ?? {}; // the index is that of the saved file
+  // the index is that of the saved file
+  const saved = await app.serviceManager.contents.get(path, { type: 'notebook', content: true });
+  const { source } = (saved.content as { cells: { source: string }[] }).cells[index] ?? {};
   const cell = [...context.model.cells].find(each => each.sharedModel.getSource() === source);
   if (!cell) throw new Error(`${path} has unsaved changes. Save it, and try again.`);
   const tags = (cell.getMetadata('tags') as string[] | undefined) ?? [];
   cell.setMetadata('tags', [...new Set([...tags, 'parameters'])]);
   content.activeCellIndex = [...context.model.cells].indexOf(cell);
-  // With collaboration, the server saves, and the file can lag behind a document that looks saved.
-  for (const endsAt = Date.now() + TAG_SAVE_MS; Date.now() < endsAt;) {
-    await saveIfChanged(app, path);
-    if ((await savedCells()).some(each => each.metadata.tags?.includes('parameters'))) return;
-    await new Promise(resolve => setTimeout(resolve, TAG_POLL_MS));
-  }
-  throw new Error(`The cell is tagged, but ${path} is not saved yet. Save it.`);
+  await saveIfChanged(app, path);
 }
 
 function pathOf(app: JupyterFrontEnd, args: Readonly<Record<string, unknown>>): string {
