@@ -41,7 +41,7 @@ class CleaningRow(TypedDict, total=False):
     value: str | float
     to: str
     more: Sequence[Mapping[str, Any]]
-    decimal: Literal[".", ","]
+    decimal: Literal["auto", ".", ","]
     by: Sequence[str]
     keep_words: bool
     mixed_units: bool
