@@ -116,6 +116,14 @@ const jobsPlugin: JupyterFrontEndPlugin<void> = {
   }
 };
 
+interface SavedCell {
+  readonly source: string;
+  readonly metadata: { readonly tags?: readonly string[] };
+}
+
+const TAG_SAVE_MS = 60_000;
+const TAG_POLL_MS = 250;
+
 /** Goes through the editor, so that an open notebook has no conflict with its file. */
 async function tagParameters(app: JupyterFrontEnd, path: string, index: number): Promise<void> {
   const opened: unknown = await app.commands.execute('docmanager:open', {
@@ -124,15 +132,23 @@ async function tagParameters(app: JupyterFrontEnd, path: string, index: number):
   });
   const { context, content } = opened as NotebookPanel;
   await context.ready;
-  // the index is that of the saved file
-  const saved = await app.serviceManager.contents.get(path, { type: 'notebook', content: true });
-  const { source } = (saved.content as { cells: { source: string }[] }).cells[index] ?? {};
+  const savedCells = async (): Promise<SavedCell[]> => {
+    const saved = await app.serviceManager.contents.get(path, { type: 'notebook', content: true });
+    return (saved.content as { cells: SavedCell[] }).cells;
+  };
+  const { source } = (await savedCells())[index] ?? {}; // the index is that of the saved file
   const cell = [...context.model.cells].find(each => each.sharedModel.getSource() === source);
   if (!cell) throw new Error(`${path} has unsaved changes. Save it, and try again.`);
   const tags = (cell.getMetadata('tags') as string[] | undefined) ?? [];
   cell.setMetadata('tags', [...new Set([...tags, 'parameters'])]);
   content.activeCellIndex = [...context.model.cells].indexOf(cell);
-  await saveIfChanged(app, path);
+  // With collaboration the server saves, and a save from here would conflict with the kernel's start.
+  if (!context.model.collaborative) await saveIfChanged(app, path);
+  for (const endsAt = Date.now() + TAG_SAVE_MS; Date.now() < endsAt;) {
+    if ((await savedCells()).some(each => each.metadata.tags?.includes('parameters'))) return;
+    await new Promise(resolve => setTimeout(resolve, TAG_POLL_MS));
+  }
+  throw new Error(`The cell is tagged, but ${path} is not saved yet. Save it.`);
 }
 
 function pathOf(app: JupyterFrontEnd, args: Readonly<Record<string, unknown>>): string {
