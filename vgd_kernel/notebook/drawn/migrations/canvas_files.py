@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.migrations import migrated
 from vgd_kernel.model.revisions.difference import MISSING, same
 from vgd_kernel.notebook.drawn.claims import APPLICABLE, Claimant, Ownership, own_output, similarity
 from vgd_kernel.notebook.drawn.contents import Contents, SavedFlow
@@ -118,9 +119,10 @@ def recovered(saved: SavedFlow, code: Sequence[Entry]) -> Sheet:
     Nodes that later cells build are left out, and so are fields that node types have gained since.
     """
     built = {entry["id"]: entry for entry in code}
+    stored = saved.entries or ()
     entries = {
-        entry["id"]: entry
-        for entry in saved.entries or ()
+        entry["id"]: {key: current[key] for key in entry}
+        for entry, current in zip(stored, migrated(stored), strict=True)
         if entry["id"] in built or _CANVAS_ID.fullmatch(entry["id"])
     }
     edits: Edits = {}
