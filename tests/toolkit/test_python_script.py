@@ -8,6 +8,7 @@ import pytest
 
 from vgd_kernel.model import installed
 from vgd_kernel.model.document.layout import FIRST_X, FIRST_Y
+from vgd_kernel.model.document.wiring import inputs_of
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.node import config_references
@@ -121,6 +122,10 @@ def test_flow_to_code_to_flow_gives_the_same_document_for_every_node_type(seed):
                 with contextlib.suppress(NodeConfigError):  # it may need another field
                     types[entry["type"]].parse(entry | reference)
                     entry |= reference
+    by_id = {entry["id"]: entry for entry in nodes}
+    for entry in nodes:  # as drawing the wires does
+        if entry["type"] == "append tables" and len(order := inputs_of(entry["id"], by_id)) > 1:
+            entry["order"] = order
     document = FlowDocument([{"id": "t", "type": "tab", "label": "Main"}, *nodes])
     script = python_script(document)
     assert built(script).to_json() == document.to_json()

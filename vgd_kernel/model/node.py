@@ -64,7 +64,7 @@ if TYPE_CHECKING:
 Role = Literal[
     "calls tools", "tool", "conversation", "reply", "public", "input", "stream", "collector",
     "graph", "step output", "runs notebook", "combines inputs", "python code", "starts batches",
-    "writes prompts", "outside text", "lists inputs",
+    "writes prompts", "outside text", "lists inputs", "only computes",
 ]  # fmt: skip
 """A behavior that a feature's node type declares to the core.
 
@@ -84,6 +84,7 @@ Role = Literal[
 - ``runs notebook``: a kernel runs the file in its field ``notebook``, which follows renames.
 - ``combines inputs``: it makes one result of what arrives on several wires.
 - ``lists inputs``: its ``order`` lists its senders as they are wired, whatever their positions.
+- ``only computes``: its code has no side effect, so ``output()`` may run it again.
 - ``python code``: its field ``code`` is Python code, which runs as that of a *python* node does.
 - ``starts batches``: it runs the steps after it as a batch for each event, and they are placed with
   it (`PlatformContext.run_batch`).

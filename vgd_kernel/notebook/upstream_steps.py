@@ -121,7 +121,7 @@ def require_repeatable(id: str, document: FlowDocument, plan: Plan) -> None:
             continue  # it does not run, or only passes messages on
         type = builtin_type(config)
         is_harmless = effect_of(config).is_cached or not writes_or_runs_code(config)
-        if type != "pipe" and not (type and is_harmless):
+        if "only computes" not in config.spec.roles and not (type and is_harmless):
             name = reported_name(plan.nodes[each].entry, config.__class__)
             raise FlowError(
                 f'Step "{name}" would have to run again, which could repeat a write or a request. '

@@ -70,7 +70,7 @@ class Pipe(PythonCodeNode):
         icon="python",
         summary=(Phrase("Python function[ with {arguments}]"),),
         shares="nothing",
-        roles=("python code",),
+        roles=("python code", "only computes"),
         tags=("apply", "custom", "transform", "own function", "udf"),
         form={"code": hint(), "tables": hint(widget="senders")},
     )
