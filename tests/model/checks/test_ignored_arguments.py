@@ -121,8 +121,8 @@ def test_the_extension_of_a_written_file_is_a_mode(path, fields):
 def test_output_prints_the_warnings_of_the_steps_that_it_runs(caplog):
     flow = Flow()
     rows = flow.inject([{"a": 1}])
-    rows.add_column(name="other")
-    assert list(rows.add_column(name="x").output().columns) == ["a"]
+    rows.sort_rows(name="other")
+    assert list(rows.sort_rows(name="x").output().columns) == ["a"]
     (warning,) = caplog.messages
     assert 'node "x"' in warning
     assert "passes its table on unchanged" in warning

@@ -77,7 +77,7 @@ def test_the_preview_of_dates_has_both_readings_although_the_step_fails():
 def test_a_join_gets_the_column_with_the_most_matches():
     flow, _ = read("P1 P2 P2 P9", id="read")
     Path("b.csv").write_text("b,SKU\nx,P1\nx,P2\ny,P3\n")
-    flow.read_table("b.csv", id="lookup")
+    flow.read_table(Path("b.csv").absolute(), id="lookup")
     answer = ask(flow, "table.keys", node="read", second="lookup", columns=["a"])
     assert answer == {"keys": [{"column": "a", "other": "SKU"}]}
 

@@ -56,7 +56,7 @@ def test_a_second_translation_of_a_key_is_refused(path, is_row_wise):
 def test_the_interpreter_names_the_helpers_that_it_replaces():
     callables, helpers = interpreter._callables(), pandas_helpers.functions()
     replaced = [name for name in helpers if callables.get(name, helpers[name]) is not helpers[name]]
-    assert len(replaced) == 7
+    assert len(replaced) == 8
     assert [name for name in replaced if f"``{name}``" not in interpreter.__doc__] == []
 
 
