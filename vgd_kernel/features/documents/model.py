@@ -214,8 +214,8 @@ class DocumentReader(Protocol):
     def listing(self, root: Path, path: Path, patterns: Sequence[str]) -> Listing:
         """Return what is at or below a path; the patterns are relative to `root`."""
 
-    def includes(self, relative: Path, patterns: Sequence[str]) -> bool:
-        """Return whether `files` would list a file at this place below its folder."""
+    def with_formats(self, patterns: Sequence[str]) -> tuple[str, ...]:
+        """Return some patterns, with one for each format if they only exclude files."""
 
     def read(
         self,

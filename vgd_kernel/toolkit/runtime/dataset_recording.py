@@ -6,7 +6,6 @@ after each committed write. Only the processes of a run import this module.
 Sandboxed code sends its lines to its parent, and a worker sends the file back.
 """
 
-import glob
 import json
 import logging
 import os
@@ -19,7 +18,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
-from functools import lru_cache
+from functools import lru_cache, partial
 from pathlib import Path
 from typing import Any
 
@@ -36,6 +35,7 @@ from vgd_kernel.toolkit.runtime.datasets import (
     parse_accesses,
 )
 from vgd_kernel.toolkit.runtime.folders import absolute_file
+from vgd_kernel.toolkit.runtime.path_files import files_at
 from vgd_kernel.toolkit.runtime.path_templates import VARIABLE
 from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.security.guard import Guard
@@ -147,14 +147,16 @@ class DatasetRecorder:
         *,
         template: str = "",
         files: Paths | None = None,
-        listing: Listing = "similar",
+        listing: Listing = "glob",
+        only: tuple[str, ...] = (),
     ) -> None:
-        """Record a finished read. ``files`` lists those of a local path; by default, `files_at`."""
+        """Record a finished read. ``files`` lists the tables at a local path, if it read those."""
         with self.guarded():
             dataset = self.dataset(location, template)
-            paths = [] if dataset.namespace != "file" else files() if files else files_at(location)
-            versions = stamps(paths, read_at_s=began_s)
-            self.add(dataset, "read", began_s, rows=rows, files=versions, listing=listing)
+            paths = files or partial(files_at, location, everything=True, only=only)
+            versions = stamps(paths(), began_s) if dataset.namespace == "file" else ()
+            details = {"rows": rows, "files": versions, "listing": listing, "only": only}
+            self.add(dataset, "read", began_s, **details)
 
     def wrote(
         self, location: str, mode: str, rows: int | None = None, *, template: str = ""
@@ -222,20 +224,14 @@ def unknown_access(step: str, reason: str) -> DatasetAccess:
     return DatasetAccess(Dataset("other", "", step), "read", step, time.time(), unknown=reason)
 
 
-def files_at(location: str) -> Iterator[str]:
-    """Yield a local file, or all files in a folder or pattern, except hidden ones.
-
-    A read is recorded and later checked with this list. Only *read table* has its own.
-    """
-    name = absolute_path(location)
-    for path in [name] if os.path.lexists(name) else glob.iglob(name, recursive=True):  # noqa: PTH207 - it is absolute
-        inside = glob.iglob(f"{glob.escape(path)}/**", recursive=True)  # noqa: PTH207
-        yield from [path] if Path(path).is_file() else filter(os.path.isfile, inside)
-
-
 def changes_data(mode: str, rows: int | None) -> bool:
     """Return False for a write that only adds, changes or removes rows, and had none."""
     return rows != 0 or mode not in ("append", "upsert", "update", "delete")
+
+
+def stamps_at(*locations: str, read_at_s: float = 0) -> tuple[FileStamp, ...]:
+    """Return the `stamps` of all files at some local paths, folders or patterns."""
+    return stamps((x for each in locations for x in files_at(each, everything=True)), read_at_s)
 
 
 def stamps(paths: Iterable[str | Path], read_at_s: float = 0) -> tuple[FileStamp, ...]:

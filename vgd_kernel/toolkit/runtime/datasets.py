@@ -31,7 +31,7 @@ Kind = Literal["file", "table", "object", "api", "other"]
 Action = Literal["read", "write", "send"]
 
 Listing = Literal["similar", "table", "glob", "names", "none"]
-"""Which new files in a pattern or folder are an input of a read.
+"""Selects the new files in a pattern or folder that are inputs of a read.
 
 They are those with the suffix of one that it has read, those that *read table* would read, all, or
 none. With ``names``, the code only listed a folder, so that changes to its files do not count.
@@ -107,6 +107,7 @@ class DatasetAccess:
         tables: For a view, the tables and files behind it, through all other views.
         unknown: Why the step's datasets are not fully known. If not even one is, ``dataset`` is
             the database, of the kind ``other``.
+        only: The patterns with which a read chooses among the files of a folder.
     """
 
     dataset: Dataset
@@ -120,6 +121,7 @@ class DatasetAccess:
     tables: tuple[Dataset, ...] = ()
     unknown: str = ""
     listing: Listing = "similar"
+    only: tuple[str, ...] = ()
 
     @property
     def key(self) -> tuple[str, Action, Dataset]:

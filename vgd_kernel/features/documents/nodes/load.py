@@ -253,15 +253,11 @@ class LoadHandler:
             ended.set()
 
     def _record(self, recorder: DatasetRecorder, plan: Plan, began_s: float) -> None:
-        contents = [item.content for item in plan.items if not isinstance(item.content, bytes)]
         if plan.path:
-            # a similar file that the patterns leave out would otherwise count as new forever
-            suffixes = {Path(each).suffix for each in contents}
-            others = (self._base / each for each in plan.on_disk["others"])
-            contents += [each for each in others if each.suffix in suffixes]
-            recorder.read(str(self._base / plan.path), began_s, files=lambda: contents)
-        elif contents:
-            recorder.read(str(contents[0]), began_s)
+            only = self._reader.with_formats(self._patterns)
+            recorder.read(str(self._base / plan.path), began_s, only=only)
+        elif isinstance(url := plan.items[0].content, str):
+            recorder.read(url, began_s)
 
     def _log_unopened(self, plan: Plan, msg: Message) -> None:
         if names := sorted({Path(source).name for source in plan.without_extension}):

@@ -7,7 +7,6 @@ import os
 import re
 import unicodedata
 from collections.abc import Callable, Sequence
-from fnmatch import fnmatchcase
 from pathlib import Path, PurePosixPath
 from pkgutil import resolve_name
 from typing import Literal, NamedTuple
@@ -19,6 +18,7 @@ from vgd_kernel.features.documents.reading.notation import write_scripts
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.system.encodings import detect_encoding, marked_encoding
 from vgd_kernel.toolkit.python.libraries import install_command
+from vgd_kernel.toolkit.runtime.path_files import is_hidden, is_included
 from vgd_kernel.toolkit.security.confinement import SandboxError
 from vgd_kernel.toolkit.security.guard import NO_GUARD, Guard
 from vgd_kernel.toolkit.values.well_formed import well_formed
@@ -98,14 +98,15 @@ class Reader:
         """See `DocumentReader`; a folder that cannot be listed is never taken for an empty one."""
         listing = Listing([], [], {}, [each for each in path.parents if _is_mount(each)])
         exclusions = [pattern for pattern in patterns if pattern.startswith("!")]
+        chosen = self.with_formats(patterns)
         waiting = [path] if _exists(path) else []
         while waiting:
             entry, reason = waiting.pop(), ""
             relative = entry.relative_to(root)
             is_folder = os.path.isdir(entry)  # noqa: PTH112 - pathlib raises without permission
-            is_wanted = self.includes(relative / "_" if is_folder else relative, ["*", *exclusions])
+            is_wanted = is_included(relative / "_" if is_folder else relative, ["*", *exclusions])
             if not is_folder:
-                if entry == root or self.includes(relative, patterns):
+                if entry == root or is_included(relative, chosen):
                     listing.files.append(entry)
                     if len(listing.files) > MAX_FILES:
                         raise FlowError(
@@ -117,7 +118,7 @@ class Reader:
                     reason = _UNKNOWN_TYPE if entry.suffix else NO_EXTENSION
             elif entry != root and entry.is_symlink():
                 reason = "links to folders are not followed. Load that folder separately"
-            elif not any(map(_is_hidden, relative.parts)):
+            elif not any(map(is_hidden, relative.parts)):
                 try:
                     waiting += entry.iterdir()
                 except OSError as error:
@@ -134,21 +135,9 @@ class Reader:
         listing.others.sort()
         return listing
 
-    def includes(self, relative: Path, patterns: Sequence[str]) -> bool:
-        """See `DocumentReader`; letter case does not count."""
-        if any(map(_is_hidden, relative.parts)):
-            return False
-        path = relative.as_posix().lower()
-
-        def fits(pattern: str) -> bool:
-            pattern = pattern.lower().replace("**/", "*")  # a star also stands for folders
-            return fnmatchcase(path, pattern) or fnmatchcase(relative.name.lower(), pattern)
-
-        if any(fits(pattern[1:]) for pattern in patterns if pattern.startswith("!")):
-            return False
-        if positive := [pattern for pattern in patterns if not pattern.startswith("!")]:
-            return any(map(fits, positive))
-        return relative.suffix.lower() in FORMATS
+    def with_formats(self, patterns: Sequence[str]) -> tuple[str, ...]:
+        has_choice = any(not pattern.startswith("!") for pattern in patterns)
+        return (*patterns, *(f"*{suffix}" for suffix in FORMATS if not has_choice))
 
     def read(
         self,
@@ -254,10 +243,6 @@ def _tidy(text: str) -> str:
     text = unicodedata.normalize("NFC", well_formed(text)).replace("\xa0", " ")
     text = re.sub("\xad\n?|\0", "", write_scripts(_ANSI_COLORS.sub("", text)))
     return "\n".join(line.rstrip() for line in text.split("\n"))
-
-
-def _is_hidden(name: str) -> bool:
-    return name.startswith((".", "~$")) or name in ("node_modules", "__pycache__", "__MACOSX")
 
 
 def _bytes_of(source: Path | bytes) -> bytes:

@@ -10,8 +10,8 @@ from pathlib import Path
 from vgd_kernel.features.jobs.datasets.records import GONE, DatedFile
 from vgd_kernel.model.services import DUE_TIME_VARIABLE
 from vgd_kernel.toolkit.runtime.dataset_names import absolute_path
-from vgd_kernel.toolkit.runtime.dataset_recording import files_at
 from vgd_kernel.toolkit.runtime.datasets import MAX_FILES, DatasetAccess, FileStamp
+from vgd_kernel.toolkit.runtime.path_files import files_at
 from vgd_kernel.toolkit.runtime.path_templates import DATE, expand_dates
 from vgd_kernel.toolkit.security.guard import NO_GUARD
 
@@ -55,7 +55,7 @@ class LocalFiles:
         name, known = _on_day(read.dataset.name, due_time), {stamp.path for stamp in read.files}
         if name in known or read.dataset.kind != "file" or read.listing == "none":
             return []
-        paths = self._listing(name, is_table=read.listing == "table") - known
+        paths = self._listing(name, read.only, is_table=read.listing == "table") - known
         if read.listing == "similar":
             suffixes = {Path(path).suffix for path in known}
             paths = {path for path in paths if Path(path).suffix in suffixes}
@@ -66,7 +66,7 @@ class LocalFiles:
     def skips(self, read: DatasetAccess, path: str) -> bool:
         if read.listing != "table" or DATE.search(read.dataset.name) or not self.exists(path):
             return False
-        return path not in self._listing(read.dataset.name, is_table=True)
+        return path not in self._listing(read.dataset.name, (), is_table=True)
 
 
 def with_gone_files(access: DatasetAccess) -> DatasetAccess:
@@ -89,10 +89,10 @@ def _on_day(name: str, due_time: str) -> str:
     return expand_dates(name, {DUE_TIME_VARIABLE: due_time}.get, 0) if due_time else name
 
 
-def _listing(name: str, *, is_table: bool) -> set[str]:
-    """Return the files that a path means, by the function that listed them for the read."""
+def _listing(name: str, only: tuple[str, ...], *, is_table: bool) -> set[str]:
+    """Return the files that a read would take now. *Read table* takes the tables among them."""
     if not is_table:
-        return set(map(absolute_path, files_at(name)))
+        return set(map(absolute_path, files_at(name, everything=True, only=only)))
     from vgd_kernel.features.tables.formats.options import TableError  # these import slowly
     from vgd_kernel.features.tables.formats.sources import local_files
 

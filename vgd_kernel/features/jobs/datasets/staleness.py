@@ -409,13 +409,11 @@ class Staleness:
         for path, file in files.items():
             by_day[file.due_time].append(FileStamp(path, file.size, file.mtime_ns))
         by_day.pop(writer.run.due_time, None)
-        is_table = any(read.listing == "table" for read in writer.run.reads)
+        unread = DatasetAccess(Dataset("file", "file", pattern), "read", "", 0, listing="glob")
+        last = next((each for each in writer.run.reads if str(each.dataset) == pattern), unread)
         late: dict[str, str] = {}
         for due_time, stamps in sorted(by_day.items()):
-            read = DatasetAccess(
-                Dataset("file", "file", pattern), "read", "", max(x.mtime_ns for x in stamps) / 1e9,
-                files=tuple(stamps), listing="table" if is_table else "glob",
-            )  # fmt: skip
+            read = replace(last, time=max(x.mtime_ns for x in stamps) / 1e9, files=tuple(stamps))
             late |= {x: due_time for x in self._files.added(read, due_time) if x not in files}
         return late
 

@@ -202,7 +202,7 @@ class Notebook(Node):
 def _record_inputs(recorder: Any, notebook: str, inputs: Iterable[str]) -> None:
     for name in inputs:
         path = str(Path(notebook).parent / name)
-        recorder.read(path, time.time(), listing="glob")
+        recorder.read(path, time.time())
 
 
 async def lineage_of(ctx: Context, msg: Message) -> list[str]:

@@ -20,8 +20,7 @@ from vgd_kernel.toolkit.runtime.dataset_recording import (
     PARENT_SINK,
     DatasetLog,
     changes_data,
-    files_at,
-    stamps,
+    stamps_at,
 )
 from vgd_kernel.toolkit.runtime.datasets import Action, Dataset, DatasetAccess
 
@@ -75,7 +74,7 @@ def record_dataset(
         rows,
         written,
         changes_data(written, rows),
-        stamps(files_at(dataset.name)) if is_local else (),
+        stamps_at(dataset.name) if is_local else (),
         listing="glob",
     )
     log = _log(files or "[]")

@@ -35,11 +35,12 @@ from vgd_kernel.toolkit.runtime.dataset_names import absolute_path, dataset_at
 from vgd_kernel.toolkit.runtime.dataset_recording import (
     DatasetLog,
     changes_data,
-    files_at,
     stamps,
+    stamps_at,
     unknown_access,
 )
 from vgd_kernel.toolkit.runtime.datasets import Dataset, DatasetAccess, Listing
+from vgd_kernel.toolkit.runtime.path_files import files_at
 
 _TOOL = 4
 """An ID of `sys.monitoring` that is not reserved for debuggers, coverage or profilers."""
@@ -107,7 +108,7 @@ class NotebookDatasets:
     def after_cell(self) -> None:
         """Stamp the files that were still open when pandas had written them."""
         for path, write in list(self._written.items()):
-            if write and (files := stamps(files_at(path))) != write.files:
+            if write and (files := stamps_at(path)) != write.files:
                 self._written[path] = write = replace(write, files=files)
                 self._log.add(replace(write, rows=None, is_changed=False))
         self._log.flush()
@@ -121,7 +122,7 @@ class NotebookDatasets:
                 for pattern in self._patterns_in(folder, names):
                     known = (
                         path
-                        for path in files_at(pattern)
+                        for path in files_at(pattern, everything=True)
                         if path in self._written or Path(path).relative_to(folder).parts[0] in names
                     )
                     access = self._file_read(pattern, "names")
@@ -152,7 +153,7 @@ class NotebookDatasets:
 
     def _file_read(self, location: str, listing: Listing = "glob") -> DatasetAccess:
         dataset, began_s = dataset_at(location), time.time()
-        files = stamps(files_at(dataset.name)) if dataset.namespace == "file" else ()
+        files = stamps_at(dataset.name) if dataset.namespace == "file" else ()
         return DatasetAccess(dataset, "read", self._step, began_s, files=files, listing=listing)
 
     def _add_read(self, access: DatasetAccess) -> None:
@@ -176,7 +177,7 @@ class NotebookDatasets:
         if write.mode in ("replace", "delete", "drop"):
             self._emptied.add(write.dataset)
         if write.dataset.namespace == "file":
-            write = replace(write, files=stamps(files_at(write.dataset.name)))
+            write = replace(write, files=stamps_at(write.dataset.name))
             self._written[write.dataset.name] = write
         self._log.add(replace(write, time=time.time()))
 

@@ -19,12 +19,7 @@ from vgd_kernel.features.sql.writing.incoming import quoted
 from vgd_kernel.model import Message
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.toolkit.runtime.dataset_names import dataset_at
-from vgd_kernel.toolkit.runtime.dataset_recording import (
-    DatasetRecorder,
-    changes_data,
-    files_at,
-    stamps,
-)
+from vgd_kernel.toolkit.runtime.dataset_recording import DatasetRecorder, changes_data, stamps_at
 from vgd_kernel.toolkit.runtime.datasets import Dataset, FileStamp
 
 Run = Callable[[Sequence[Message]], Awaitable[Sequence[Result | Exception]]]
@@ -274,4 +269,4 @@ class SqlDatasets:
 
 def file_stamps(datasets: Iterable[Dataset], read_at_s: float = 0) -> tuple[FileStamp, ...]:
     patterns = [dataset.name for dataset in datasets if dataset.namespace == "file"]
-    return stamps((path for each in patterns for path in files_at(each)), read_at_s)
+    return stamps_at(*patterns, read_at_s=read_at_s)

@@ -32,10 +32,11 @@ from vgd_kernel.features.tables.formats.partitions import (
 from vgd_kernel.features.tables.formats.script_reading import in_order
 from vgd_kernel.features.tables.formats.unpacked_size import TooLargeError, unpacked_bytes
 from vgd_kernel.system.http import httpx_tls, limited
-from vgd_kernel.system.live_files import first_bytes, is_side_file
+from vgd_kernel.system.live_files import first_bytes
 from vgd_kernel.system.paths import relative_path
 from vgd_kernel.toolkit.python.libraries import install_command
 from vgd_kernel.toolkit.runtime.folders import current
+from vgd_kernel.toolkit.runtime.path_files import base_folder, files_at, is_clutter
 from vgd_kernel.toolkit.security.confinement import SandboxError, how_to_grant
 from vgd_kernel.toolkit.security.guard import Guard, is_same_origin
 
@@ -49,7 +50,6 @@ _MAY_BE_DATA = re.compile(
     r"(?i)(?![.~]|readme|notes|licen)(?:[^._][^.]*\d|.+\.(?:txt|dat|(?:csv|parquet)(?:\.\d+|\.zst)?))"
 )
 _CHECK_ACCESS = "Check the URL, the endpoint and the credentials"
-_INTERNAL_FOLDERS = ("_temporary", "_delta_log", "_spark_metadata")
 _CHUNK_BYTES = 2**20
 _PACKED = {b"\x1f\x8b\x08": gzip.open, b"BZh91AY": bz2.open, b"\xfd7zXZ\0": lzma.open}
 _PACKED_SUFFIX = re.compile(r"(?i)\.(gz|bz2|xz|zip)$")
@@ -128,7 +128,7 @@ def _too_large(name: str, options: Options, when: str = "") -> TooLargeError:
 
 
 def local_files(location: str, guard: Guard) -> list[Path]:
-    """Return the local files that a path, folder or pattern refers to.
+    """Return the tables among the `files_at` a path, folder or pattern.
 
     Raises:
         TableError: There is none.
@@ -138,27 +138,21 @@ def local_files(location: str, guard: Guard) -> list[Path]:
 
 def local_sources(location: str, guard: Guard) -> list[Source]:
     """Return what `local_files` does, with the names and partitions of the files."""
-    base = path = Path(location).expanduser()
+    path = Path(location).expanduser()
+    names, base = files_at(location, guard), base_folder(path)
     warnings: tuple[str, ...] = ()
-    guard.check_path(path)
     if path.is_file():
         return [Source(path.name, path, location, warnings=_unread_key(path.parent))]
     if path.is_dir():
-        top_level = (str(each) for each in path.iterdir() if each.is_file())
-        names, warnings = _folder_tables(path, top_level, map(str, partition_files(path, guard)))
+        top_level = {name for name in names if Path(name).parent == path}
+        skipped = (str(each) for each in path.glob("_*") if each.is_file())  # for the warning
+        names, warnings = _folder_tables(path, [*top_level, *skipped], set(names) - top_level)
         folders = (each for each in path.glob("*/") if guard.allows_path(each))
         warnings += _skipped_folders({each.name: each.rglob("*") for each in folders})
     elif path.exists():
         raise TableError(f"{location} is a device or a pipe, not a file or folder.")
     else:
-        # the name of the flow's folder is no pattern, whatever characters it has
-        base = next((parent for parent in path.parents if parent.is_dir()), Path())
-        pattern = Path(glob.escape(str(base)), path.relative_to(base))
-        matches = glob.iglob(str(pattern), recursive=True)  # noqa: PTH207 - the pattern is absolute
-        files = (x for x in matches if Path(x).is_file() and not _is_internal(x, str(path)))
-        names = _in_order(
-            name for name in files if not (guard.allows_path(name) and is_side_file(Path(name)))
-        )
+        names = _in_order(names)
     if not names:
         raise _not_found(location, path, guard)
     for name in names:  # a table without one of its files would be a wrong result
@@ -284,15 +278,9 @@ def _tables(names: Iterable[str]) -> list[str]:
     return [name for name in tables if suffix_of(name) != ".txt"] or tables
 
 
-def _is_internal(name: str, pattern: str) -> bool:
-    """Return whether a wildcard has entered a folder of Spark's unfinished files or of a log."""
-    folders = (x for x in _INTERNAL_FOLDERS if x in name and x not in pattern)
-    return any(x in PurePath(name).parts for x in folders)
-
-
 def _in_order(names: Iterable[str]) -> list[str]:
     """Sort names in natural order, without hidden files and Excel's lock files."""
-    shown = [name for name in names if not Path(name).name.startswith((".", "~$", "_"))]
+    shown = [name for name in names if not is_clutter(name)]
     if len(shown) > MAX_FILES:
         raise TableError(f"{len(shown):,} files match; the limit is {MAX_FILES:,}.")
     return in_order(shown)
@@ -438,7 +426,7 @@ def _remote_names(system: Any, path: str) -> tuple[list[str], tuple[str, ...]]:
         if info["type"] != "directory"
         and not name.endswith("/")  # the empty object with which S3's console creates a folder
         and name.count("/.") <= path.count("/.")  # wildcards skip hidden folders
-        and not _is_internal(name, path)
+        and not is_clutter(name, path)
     )
     return names, ()
 
