@@ -104,6 +104,10 @@ spec:
                   type: object
                   description: Environment variables for the flow, available to `${NAME}` and `env.get`.
                   additionalProperties: {type: string}
+                public:
+                  type: boolean
+                  default: false
+                  description: Let every pod that the network policy admits call the flow's *http in* nodes. A flow with such nodes needs this or `VGD_HTTP_NODE_AUTH` in the chart's `env`.
                 secrets:
                   type: array
                   description: >-

@@ -57,6 +57,7 @@ class DeploymentCalls(BaseClient):
         folder: str | Path | None = None,
         sandbox: bool | None = None,
         grants: Mapping[str, Sequence[str]] | None = None,
+        public: bool | None = None,
         device_environment: ValuesByDevice | None = None,
         device_secrets: ValuesByDevice | None = None,
     ) -> Json:
@@ -78,6 +79,7 @@ class DeploymentCalls(BaseClient):
             sandbox: Whether to run in a sandbox. Unchanged if None.
             grants: Access beyond the policy, replacing earlier grants: lists of paths to ``read``
                 and ``write``, of ``hosts``, and of types of ``nodes``.
+            public: Its webhooks may be open to the network without a password. Unchanged if None.
             device_environment: Variables by device name; see `set_device_values`.
             device_secrets: Secrets by device name.
         """
@@ -98,6 +100,8 @@ class DeploymentCalls(BaseClient):
             body["sandbox"] = sandbox
         if grants is not None:
             body["grants"] = dict(grants)
+        if public is not None:
+            body["public"] = public
         paths = {key: str(path) for key, path in (("source", source), ("folder", folder)) if path}
         types = (entry.get("type") for entry in entries if isinstance(entry, Mapping))
         wait_s = 300.0 if ENVIRONMENT_TYPE in types else 0.0  # the server locks its packages

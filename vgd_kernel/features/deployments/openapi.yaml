@@ -103,6 +103,7 @@ paths:
                 placement: {$ref: "#/components/schemas/Placement"}
                 environment: {$ref: "#/components/schemas/Texts"}
                 strict: {type: boolean, default: false, description: Do not start the flow if it has any problem. The current revision keeps running.}
+                public: {type: boolean, description: "Its webhooks may be open to the network without a password. Unchanged if omitted."}
                 kind: {enum: [nodes, flows, full], default: nodes, description: "What to restart: the modified nodes, also the nodes wired to them, or everything."}
                 rollout: {$ref: "#/components/schemas/RolloutPlan"}
                 device_environment: {$ref: "#/components/schemas/DeviceValues"}

@@ -26,6 +26,7 @@ class Origin:
             rollback, which has the time of the revision that it restores; orders always have it.
         by_guest: A guest of the space has deployed it, which narrows its sandbox.
         bundle: The hash of its locked packages and copied files, if it declares an environment.
+        is_public: Its webhooks may be open to the network without a password.
     """
 
     source: str = ""
@@ -34,6 +35,7 @@ class Origin:
     deployed_s: float = 0.0
     by_guest: bool = False
     bundle: str = ""
+    is_public: bool = False
 
     def dated(self, created_s: float) -> Self:
         """Return the origin with `deployed_s`, given when its revision was created."""
@@ -77,6 +79,7 @@ class Origin:
             data.get("deployed_s", 0.0),
             data.get("by_guest", False),
             data.get("bundle", ""),
+            data.get("is_public", False),
         )
 
 

@@ -285,6 +285,8 @@ class Deployments:
         sandbox: bool | None = None,
         grants: Grants | None = None,
         is_guest: bool | None = None,
+        public: bool | None = None,
+        is_stored: bool = False,
         device_environment: Changes | None = None,
         device_secrets: Changes | None = None,
         models: Mapping[str, Any] | None = None,
@@ -307,6 +309,8 @@ class Deployments:
             grants: Its additional access, replacing earlier grants.
             is_guest: The user is a guest, who cannot choose a sandboxed flow's folder; taken from
                 the origin if None.
+            public: Its webhooks may be open to the network without a password; unchanged if None.
+            is_stored: It restores a stored revision, whose webhooks keep answering as they did.
             device_environment: Changes to per-device variables.
             device_secrets: Changes to per-device secrets.
             models: The record of another revision's model versions; the active ones if None.
@@ -344,9 +348,11 @@ class Deployments:
                 devices = last.devices
             if is_guest is not None:
                 origin = replace(origin or Origin(), by_guest=is_guest)
+            if public is None:
+                public = last is not None and last.origin.is_public
             draft = Revision(
                 name, 0, entries, placement or Placement(), environment or {}, owner, 0.0, strict,
-                replace(origin or Origin(), deployed_s=0.0, bundle=bundle),
+                replace(origin or Origin(), deployed_s=0.0, bundle=bundle, is_public=public),
                 devices.changed(device_environment, device_secrets), models or {},
             )  # fmt: skip
             named = {**(device_environment or {}), **(device_secrets or {})}
@@ -354,6 +360,8 @@ class Deployments:
                 raise FlowError(_no_group(name))
             self.admit(name, await self._check_placement(draft), True)
             await admit_routes(draft)
+            if not (public or is_stored):
+                await self.gateway.refuse_open_webhooks(draft)
             if declarations(entries):
                 draft = await self._with_bundle(draft, last, choice)
             more: list[str] = []

@@ -100,7 +100,7 @@ class Remedies:
                 old = await self._deployments.revision(flow, args["from"])
                 await self._deployments.put(
                     flow, old.flow, placement=old.placement, environment=old.environment, owner=by,
-                    strict=old.strict, origin=old.origin,
+                    strict=old.strict, origin=old.origin, is_stored=True,
                 )  # fmt: skip
             case "add_worker":
                 await self._retire(self._worker(action.undo["worker"]))

@@ -148,6 +148,13 @@ class Routes:
     def empty(self) -> bool:
         return not (self._routes or self._sockets or self.apps) and self._mount is None
 
+    @property
+    def guarded_kinds(self) -> list[str]:
+        """Which of ``http`` and ``websocket`` routes need a password or pass middleware."""
+        if self.password is not None:
+            return self.password.kinds
+        return [] if self.guard is None else ["http"]
+
     def claims(self) -> list[Claim]:
         """Return the routes of flows, with their full paths."""
         root = self._root

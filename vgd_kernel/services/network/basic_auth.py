@@ -53,6 +53,7 @@ class Password:
     """Middleware that requires HTTP Basic authentication."""
 
     def __init__(self, auth: BasicAuth) -> None:
+        self.kinds = ["http", "websocket"] if auth.websockets else ["http"]
         self._auth = auth
         self._accepted = b""
         self._hashing = asyncio.Lock()  # wrong passwords must not occupy all threads

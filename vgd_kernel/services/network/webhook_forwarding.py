@@ -115,6 +115,7 @@ class Front:
                     "reserved": self._reserved,
                     "claims": routes.claims(),
                     "scheme": self._server.scheme,
+                    "guarded": routes.guarded_kinds,
                 },
             )
 
@@ -161,11 +162,13 @@ class FrontLink:
         reserved: The routes of its admin API.
         claims: The routes of its flows file.
         scheme: ``https`` or ``http``.
+        guarded: The kinds of routes that need a password there.
     """
 
     def __init__(self, holder: Holder) -> None:
         self.holder = holder
         self.scheme = "http"
+        self.guarded: Sequence[str] = ()
         self.reserved: list[Claim] = []
         self.claims: list[Claim] = []
         self._write: Callable[[Sequence[Claim]], None] = lambda claims: None
@@ -191,4 +194,5 @@ class FrontLink:
                 while (frame := await read_frame(reader)) is not None:
                     self.reserved, self.claims = map(_claims, (frame["reserved"], frame["claims"]))
                     self.scheme = frame.get("scheme", "http")
+                    self.guarded = frame.get("guarded", ())
                     on_change()

@@ -28,6 +28,7 @@ from vgd_kernel.features.deployments.worker import hosted_http
 from vgd_kernel.features.deployments.worker.worker import host_flows
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model import installed
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.services import JavaScriptFactory
 from vgd_kernel.services.cluster.config import ClusterSettings
@@ -435,9 +436,36 @@ async def test_a_worker_answers_in_place_of_its_server_while_that_is_down(machin
 async def test_a_worker_that_is_open_to_the_network_keeps_the_port_beside_its_server(machine):
     settings = NetworkSettings(http_host="0.0.0.0", http_port=machine.port)
     async with machine.server(await machine.worker("a", settings=settings)) as service:
-        url = await deploy(service, "hook", hook("/hook", "1"))
+        await until(lambda: any(each.address[0] for each in service.gateway._workers.values()))
+        with pytest.raises(FlowError, match="the port of worker a has no password"):
+            await service.put("hook", hook("/hook", "1"))
+        url = await deploy(service, "hook", hook("/hook", "1"), public=True)
         assert [await machine.get(each) for each in ("/hook", url)] == ["1", "1"]
         assert machine.holders.of(machine.port).host == "0.0.0.0"
+
+
+async def test_an_open_port_needs_a_password_or_a_public_deployment(machine):
+    settings = NetworkSettings(http_host="0.0.0.0", http_port=machine.port)
+    card = await machine.worker("a", embedded=True)
+    async with machine.server(card) as service:
+        await deploy(service, "stored", hook("/stored", "1"))
+        assert service.describe("stored")["url_notes"] == []
+    async with machine.server(card, settings=settings) as service:
+        await until(lambda: service.describe("stored")["urls"])
+        assert await machine.get("/stored") == "1"
+        assert "open to the network" in service.describe("stored")["url_notes"][0]
+        for flow in (hook("/hook"), hook("${PATH_OF_WORKER}"), ECHO_SOCKET):
+            with pytest.raises(FlowError, match=r"server's port has no password.*public=True"):
+                await service.put("hook", flow)
+        await deploy(service, "hook", hook("/hook", "1"), public=True)
+        await deploy(service, "hook", hook("/hook", "2"))
+        with pytest.raises(FlowError, match="no password"):
+            await service.put("hook", hook("/hook"), public=False)
+    login = {"http_node_auth": "ada:" + "0" * 32}
+    settings = NetworkSettings(http_host="0.0.0.0", http_port=machine.port, **login)
+    async with machine.server(card, settings=settings) as service:
+        await deploy(service, "other", hook("/other"))
+        assert service.describe("other")["url_notes"] == []
 
 
 async def test_a_worker_on_another_address_of_the_machine_keeps_the_same_port(machine):

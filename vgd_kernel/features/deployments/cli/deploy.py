@@ -104,6 +104,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--sandbox", action=argparse.BooleanOptionalAction,
         help="run it in a sandbox even if the server does not require one. Default: unchanged",
     )  # fmt: skip
+    parser.add_argument(
+        "--public", action=argparse.BooleanOptionalAction,
+        help="let anyone call its http in nodes, where their port is open to the network and has "
+        "no password. Default: unchanged",
+    )  # fmt: skip
     add_grants(parser, "allow-", "; these options replace the deployment's grants")
     add_plan(parser)
 
@@ -148,6 +153,7 @@ def run(arguments: argparse.Namespace) -> int:
             kind=arguments.kind,
             rollout=plan_of(arguments, lambda: runs_on_group(client, name)),
             sandbox=arguments.sandbox,
+            public=arguments.public,
             grants=grants_of(arguments) or None,
             device_environment=read_device_values(arguments.device_env),
             device_secrets=read_device_values(arguments.device_secrets),

@@ -42,15 +42,26 @@ class Route:
     name: str = ""
     labels: Mapping[str, str] = field(default_factory=dict)
 
+    @property
+    def is_webhook(self) -> bool:
+        """Whether a node of Node-RED serves it, so that only the port's password protects it."""
+        return self.kind in (self.claim.kind, "websocket", "dashboard")
+
 
 def declared_routes(
-    flow: list[Entry], placement: Placement, environment: Mapping[str, str], root: str
+    flow: list[Entry],
+    placement: Placement,
+    environment: Mapping[str, str],
+    root: str,
+    *,
+    with_variables: bool = False,
 ) -> list[Route]:
-    """Return the routes of the enabled nodes, except those that need a worker's own variables.
+    """Return the routes of the enabled nodes.
 
     Args:
         placement: The requirements of the flow as a whole.
         root: The prefix of all paths, such as ``/api``; may be empty.
+        with_variables: Include the routes whose path is one of a worker's own variables.
     """
     if not any(map(serves_http, flow)):
         return []
@@ -67,7 +78,7 @@ def declared_routes(
                 continue
             entry = variables.substituted(raw)
             for kind, claim in _claims(entry):
-                if not claim.path.startswith(("/${", "/$(")):
+                if with_variables or not claim.path.startswith(("/${", "/$(")):
                     whole = claim._replace(path=root + claim.path)
                     node, name = str(entry["id"]), str(entry.get("name") or "")
                     routes.setdefault(whole, Route(whole, kind, node, name, part.placement.labels))

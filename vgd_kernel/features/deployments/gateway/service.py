@@ -12,7 +12,7 @@ import contextlib
 import itertools
 import logging
 import zlib
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -29,6 +29,7 @@ from vgd_kernel.features.deployments.gateway.route_table import (
     qualified_prefix,
 )
 from vgd_kernel.features.deployments.replicas import Copy, deployment_of
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.network.asgi import Routes
 from vgd_kernel.services.network.http_server import configure_routes, root_of
 from vgd_kernel.services.network.responses import Receive, Send
@@ -90,6 +91,7 @@ class _Worker:
         self.tunnel = Tunnel(link.open_tunnel)
         self.claims: dict[str, list[Claim]] = {}
         self.address = ("", 0)  # its own http_host and http_port
+        self.guarded: Sequence[str] = ()  # the kinds of routes that need a password there
         self.notice: dict[str, Any] | None = None
 
 
@@ -189,6 +191,34 @@ class Gateway:
                 )
         self._pending[name] = routes
 
+    async def refuse_open_webhooks(self, revision: Revision) -> None:
+        """Raise `FlowError` if other machines could call a revision without a password."""
+        for route in await self._routes_of(revision, with_variables=True):
+            if place := self._open_at(route):
+                raise FlowError(
+                    f"Anyone on the network could call {route.claim}, because {place} has no "
+                    "password. Set one with VGD_HTTP_NODE_AUTH, or make the deployment public: "
+                    "--public, public=True in Python, Advanced in the Deploy dialog, or "
+                    "spec.public on Kubernetes."
+                )
+
+    def _open_at(self, route: Route) -> str:
+        """Name a port at which other machines can call a webhook without a password, if any."""
+        if not route.is_webhook or self._ports is None:
+            return ""
+        ports = [("the server's port", self._ports.settings.http_host, self._routes.guarded_kinds)]
+        if self._front is not None:
+            ports.append(("the port of vgd serve", self._front.holder.host, self._front.guarded))
+        for worker in self._workers.values():
+            card = worker.link.card
+            if worker.address[0] and not card.embedded and card.matches(route.labels):
+                ports.append((f"the port of worker {card.name}", worker.address[0], worker.guarded))
+        kind = "websocket" if route.kind == "websocket" else "http"
+        for place, host, guarded in ports:
+            if not is_loopback(host) and kind not in guarded:
+                return place
+        return ""
+
     def _owner_at_front(self, claim: Claim) -> str:
         front = self._front
         if front is not None and any(each.covers(claim) for each in front.reserved):
@@ -213,9 +243,11 @@ class Gateway:
             for mapping in (self._declared, self._turns, self._shown):
                 mapping.pop(name, None)
 
-    async def _routes_of(self, revision: Revision) -> list[Route]:
+    async def _routes_of(self, revision: Revision, *, with_variables: bool = False) -> list[Route]:
         flow, placement, environment = revision.flow, revision.placement, revision.environment
-        return await asyncio.to_thread(declared_routes, flow, placement, environment, self._root)
+        return await asyncio.to_thread(
+            declared_routes, flow, placement, environment, self._root, with_variables=with_variables
+        )
 
     def notice(self, name: str) -> None:
         """Update the routes after a deployment's replicas have changed phase."""
@@ -237,6 +269,7 @@ class Gateway:
     def _on_routes(self, address: str, report: Mapping[str, Any]) -> None:
         if (worker := self._workers.get(address)) is not None:
             replicas, worker.address = report["replicas"], (report["host"], report["port"])
+            worker.guarded = report.get("guarded", ())
             worker.claims = {id: [Claim(*row) for row in rows] for id, rows in replicas.items()}
             self._update_for(worker)
 
@@ -471,6 +504,10 @@ class Gateway:
                     text = f"{claim} belongs to {taker}, so this one is served under {prefix}."
                     addresses.note(text, fix="Change one of the paths." if is_fault else "")
                 addresses.urls.append(_url_of(row.route, base, self._root))
+        if place := next(filter(None, (self._open_at(row.route) for row in rows)), ""):
+            addresses.note(
+                f"Its webhooks are open to the network, because {place} has no password."
+            )
         text, is_fault = self._port_note() or ("", False)
         if text:
             addresses.note(text, fix="Free the port, or set VGD_HTTP_PORT." if is_fault else "")
@@ -530,7 +567,8 @@ class Gateway:
             prefix = qualified_prefix(name)
             raw_path = b"/" + scope["raw_path"][1:].partition(b"/")[2]
             path = scope["path"].removeprefix(prefix) or "/"
-            scope = {**scope, "path": path, "raw_path": raw_path, "root_path": prefix}
+            root_path = scope.get("root_path", "") + prefix
+            scope = {**scope, "path": path, "raw_path": raw_path, "root_path": root_path}
         row = self._table.find(scope, name)
         if row is None:
             return None

@@ -144,6 +144,7 @@ class DeploymentView(RemoteRun):
             space=space,
             sandbox=command.get("sandbox"),
             grants=command.get("grants"),
+            public=command.get("public"),
             device_environment=command.get("device_environment"),
             device_secrets=command.get("device_secrets"),
         )

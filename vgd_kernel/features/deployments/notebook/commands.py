@@ -40,6 +40,7 @@ class DeploymentCommands(Commands):
             bring_packages=arguments.bring_packages or None,
             when_alone=arguments.when_alone,
             sandbox=arguments.sandbox,
+            public=arguments.public,
             grants=grants_of(arguments) or None,
             strict=arguments.strict,
             kind=arguments.kind,

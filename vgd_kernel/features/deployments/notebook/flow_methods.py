@@ -68,6 +68,7 @@ class FlowDeployments(BaseFlow):
         space: str = "",
         sandbox: bool | None = None,
         grants: Mapping[str, Sequence[str]] | None = None,
+        public: bool | None = None,
         device_environment: ValuesByDevice | None = None,
         device_secrets: ValuesByDevice | None = None,
         wait_s: Duration = 30.0,
@@ -112,6 +113,9 @@ class FlowDeployments(BaseFlow):
             sandbox: Run in a sandbox even if the server does not require one. Unchanged if omitted.
             grants: Additional sandbox permissions, which replace any earlier grants: ``{"read":
                 ["sales.csv"], "write": [...], "hosts": [...], "nodes": [...]}``.
+            public: Let anyone call the flow's *http in* nodes, where their port is open to the
+                network and has no password. Without it, such a deploy is refused. Unchanged if
+                omitted.
             device_environment: With ``each``, environment variables by device name: ``{"meter-1":
                 {"LINE": 3}}``. Values that are not named are unchanged; None removes one. A device
                 that lacks a variable of the others fails, unless ``environment`` has a default.
@@ -140,6 +144,7 @@ class FlowDeployments(BaseFlow):
             space=space,
             sandbox=sandbox,
             grants=grants,
+            public=public,
             device_environment=device_environment,
             device_secrets=device_secrets,
         )
@@ -159,6 +164,7 @@ class FlowDeployments(BaseFlow):
         space: str = "",
         sandbox: bool | None = None,
         grants: Mapping[str, Sequence[str]] | None = None,
+        public: bool | None = None,
         device_environment: ValuesByDevice | None = None,
         device_secrets: ValuesByDevice | None = None,
     ) -> str:
@@ -174,6 +180,7 @@ class FlowDeployments(BaseFlow):
             space: The hub space to deploy to.
             sandbox: Whether it runs in a sandbox.
             grants: Additional sandbox permissions.
+            public: Whether its webhooks may be open to the network without a password.
             device_environment: Variables by device name.
             device_secrets: Secrets by device name.
 
@@ -192,7 +199,7 @@ class FlowDeployments(BaseFlow):
         deployed = connect(space=space).deploy(
             name, entries, placement, environment, strict=strict, kind=kind, rollout=rollout,
             device_environment=device_environment, device_secrets=device_secrets,
-            sandbox=sandbox, grants=grants, **({} if space else self._origin()),
+            sandbox=sandbox, grants=grants, public=public, **({} if space else self._origin()),
         )  # fmt: skip
         notes = [deployed.get("folder_note"), *deployed.get("warnings", ())]
         if kind == "nodes" and deployed["revision"] > 1 and restart_kind(self) != kind:

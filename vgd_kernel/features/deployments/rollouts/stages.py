@@ -210,6 +210,7 @@ async def promote(
         environment=promotion.environment,
         owner=owner,
         strict=source.strict,
+        public=source.origin.is_public or None,
         origin=source.origin if source.origin.folder or source.origin.bundle else None,
         is_guest=None if source.origin.folder else source.origin.by_guest,
         sandbox=tested.enabled or None,

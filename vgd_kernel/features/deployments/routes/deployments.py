@@ -41,6 +41,7 @@ class DeploymentBody(Body):
     folder: str | None = None
     sandbox: bool | None = None
     grants: Grants | None = None
+    public: bool | None = None
     device_environment: Changes | None = None
     device_secrets: Changes | None = None
 
@@ -120,6 +121,7 @@ class DeploymentHandler(VGDHandler):
             rollout=body.rollout,
             sandbox=body.sandbox,
             grants=body.grants,
+            public=body.public,
             is_guest=is_guest,
             origin=origin,
             device_environment=body.device_environment,

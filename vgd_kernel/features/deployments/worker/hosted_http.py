@@ -157,7 +157,8 @@ class WorkerHttp:
     def _table(self) -> dict[str, Any]:
         replicas = {name: each.routes.claims() for name, each in self._replicas.items()}
         host, port = self.settings.http_host, self.settings.http_port
-        return {"replicas": replicas, "host": host, "port": port}
+        guarded = self.routes.guarded_kinds
+        return {"replicas": replicas, "host": host, "port": port, "guarded": guarded}
 
     def _target_port(self) -> tuple[Role, int] | None:
         notice = self.notice

@@ -72,11 +72,13 @@ def deployment_request(
     for use in spec.secrets:
         _refer_to(use, entries)
     placement = {"labels": {WORKER_LABEL: name}, "when_alone": spec.placement.when_alone}
-    settings = {"placement": placement, "environment": spec.environment}
+    settings: dict[str, Any] = {"placement": placement, "environment": spec.environment}
+    if spec.public:  # otherwise the digest stays what it was without this field
+        settings["public"] = True
     has_secrets = outline(entries, installed()) != entries
     digest = _digest([salt, settings, entries] if has_secrets else settings)
     flow = [*entries, _note(name, entries, digest)]
-    return {"flow": flow, **settings, "strict": True, "rollout": _rollout(spec)}
+    return {"flow": flow, "public": False, **settings, "strict": True, "rollout": _rollout(spec)}
 
 
 def too_large(seen: str, limit_bytes: int) -> ResourceError:

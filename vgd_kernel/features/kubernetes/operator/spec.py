@@ -113,6 +113,7 @@ class FlowSpec(_Part):
     flow_from: FlowFrom | None = None
     environment: dict[str, str] = Field(default_factory=dict)
     secrets: list[SecretUse] = Field(default_factory=list)
+    public: bool = False
     replicas: int = 1
     autoscaling: Autoscaling | None = None
     placement: PodPlacement = Field(default_factory=PodPlacement)

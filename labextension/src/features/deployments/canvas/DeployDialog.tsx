@@ -51,6 +51,7 @@ export function DeployDialog(props: {
   /** The switch and the grants, as far as the user has changed them. */
   const [access, setAccess] = useState<{ sandbox?: boolean; grants?: Rest.Grants }>({});
   const changes = access as JsonObject;
+  const [makesPublic, setMakesPublic] = useState(false);
   const answer = useAnswer(
     'hosting.reach',
     space === undefined ? changes : { ...changes, space },
@@ -113,7 +114,7 @@ export function DeployDialog(props: {
         placement,
         planOf(rollout),
         space,
-        { ...changes, ...deviceValues },
+        { ...changes, ...deviceValues, ...(makesPublic ? { public: true } : {}) },
         name ?? undefined
       );
     });
@@ -206,6 +207,12 @@ export function DeployDialog(props: {
           onGrant={refusal => {
             setAccess({ ...access, grants: withGrant(reach?.sandbox.grants ?? {}, refusal) });
           }}
+        />
+        <CheckRow
+          title="Make webhooks public, also in later revisions"
+          testId="deploy-public"
+          checked={makesPublic}
+          onChange={setMakesPublic}
         />
         <RolloutFields value={rollout} strategies={strategies} onChange={setRollout} />
         <p className="vgd-description vgd-form-intro">
