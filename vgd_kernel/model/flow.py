@@ -14,7 +14,7 @@ import copy
 import hashlib
 import json
 import threading
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import ContextDecorator
 from operator import itemgetter
 from types import MappingProxyType
@@ -31,6 +31,14 @@ if TYPE_CHECKING:
 
 Entry = dict[str, Any]
 """One object of the flow file."""
+
+SUBFLOW_PREFIX = "subflow:"
+
+MAX_DEPTH = 100
+"""Levels of arrays and objects in an entry, and of subflows. Code may recurse through both."""
+
+MAX_NODES = 100_000
+"""The entries of a flow, where each instance of a subflow adds all that the subflow contains."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,8 +105,68 @@ def check_entries(data: Any) -> list[Entry]:
     """Return ``data`` as entries.
 
     Raises:
-        FlowSyntaxError: It is not a list of objects with unique string IDs and string types.
+        FlowSyntaxError: It is not a list of objects with unique string IDs and string types, or
+            it exceeds `MAX_DEPTH` or `MAX_NODES`.
     """
+    entries = _well_formed(data)
+    for entry in entries:
+        _check_depth(entry["id"], entry)
+    check_expansion(entries)
+    return entries
+
+
+def _check_depth(id: str, fields: dict[str, Any]) -> None:
+    if _is_deeper(fields.values(), MAX_DEPTH):
+        raise FlowSyntaxError(
+            f'Node "{id:.80}" has a value that is nested more than {MAX_DEPTH} levels deep. '
+            "Flatten it, or store it as text."
+        )
+
+
+def _is_deeper(values: Iterable[Any], levels: int) -> bool:
+    for value in values:
+        if type(value) not in _ATOMS and isinstance(value, dict | list):
+            items = value.values() if isinstance(value, dict) else value
+            if not levels or _is_deeper(items, levels - 1):
+                return True
+    return False
+
+
+def check_expansion(entries: Sequence[Mapping[str, Any]]) -> None:
+    """Refuse a flow that would be too large or too deep with its subflows expanded.
+
+    Counting copies nothing and stops at the limit, so it is quick for any flow.
+
+    Raises:
+        FlowSyntaxError: The flow exceeds `MAX_NODES` or `MAX_DEPTH`.
+    """
+    contents: dict[str, list[Mapping[str, Any]]] = {
+        SUBFLOW_PREFIX + entry["id"]: [] for entry in entries if entry["type"] == "subflow"
+    }
+    top = [] if contents else list(entries)
+    for entry in entries if contents else ():
+        contents.get(f"{SUBFLOW_PREFIX}{entry.get('z')}", top).append(entry)
+    count = 0
+    pending: list[tuple[list[Mapping[str, Any]], tuple[str, ...]]] = [(top, ())]
+    while pending:
+        nodes, enclosing = pending.pop()
+        count += len(nodes)
+        if count > MAX_NODES:
+            raise FlowSyntaxError(
+                f"The flow has more than {MAX_NODES:,} nodes, counting those in each instance of "
+                "a subflow. Split it, or call shared nodes with link call instead."
+            )
+        if len(enclosing) > MAX_DEPTH:
+            raise FlowSyntaxError(
+                f"The subflows are nested more than {MAX_DEPTH} levels deep. Merge some of them."
+            )
+        for node in nodes if contents else ():
+            kind = node["type"]
+            if kind in contents and kind not in enclosing and not node.get("d"):
+                pending.append((contents[kind], (*enclosing, kind)))
+
+
+def _well_formed(data: Any) -> list[Entry]:
     if not isinstance(data, list):
         seen_type = f"a JSON {_json_name(data)}"
         action = "Flow files use Node-RED's export format: [{...}, {...}]."
@@ -193,7 +261,7 @@ class FlowDocument:
             raise FlowSyntaxError(
                 "Got a string; expected a list of node objects. Parse it with json.loads() first."
             )
-        checked = migrated(check_entries([_copied(dict(entry)) for entry in entries]))
+        checked = migrated(map(_copied, check_entries([dict(entry) for entry in entries])))
         self._entries: dict[str, Entry] = {entry["id"]: entry for entry in checked}
         self._observers: list[Observer] = []
 
@@ -314,6 +382,7 @@ class FlowDocument:
             del self._entries[change.id]
         else:
             # The entry is replaced, not modified, because a run may share the old one.
+            _check_depth(change.id, dict(change.after))
             gone = change.before.keys() - change.after.keys()
             remaining = {key: v for key, v in self.entry(change.id).items() if key not in gone}
             self._entries[change.id] = remaining | _copied(dict(change.after))
@@ -322,8 +391,7 @@ class FlowDocument:
             observer(change)
 
     def _insert(self, change: Change) -> None:
-        entry = _copied(dict(change.after))
-        check_entries([entry])
+        entry = _copied(check_entries([dict(change.after)])[0])
         if change.id in self._entries:
             raise FlowSyntaxError(
                 f'The ID "{change.id}" is already in use. Give the node a different ID.'

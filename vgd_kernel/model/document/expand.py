@@ -16,11 +16,10 @@ from typing import Any
 
 from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.model.errors import REST_RUNS, Problem
-from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.flow import SUBFLOW_PREFIX as SUBFLOW_PREFIX
+from vgd_kernel.model.flow import Entry, check_expansion
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.registry import has_role, installed
-
-SUBFLOW_PREFIX = "subflow:"
 
 STATUS_TYPE = "subflow-status"
 """The type of the node that represents the status output of a subflow instance."""
@@ -92,8 +91,12 @@ def expand(entries: Iterable[Mapping[str, Any]]) -> Expanded:
     """Return the nodes of a document with subflow instances and links resolved.
 
     Unchanged entries are shared with the document, so do not modify them.
+
+    Raises:
+        FlowSyntaxError: See `check_expansion`; edits may have made the document too large.
     """
     all_entries = list(entries)
+    check_expansion(all_entries)
     links = _link_wires(all_entries)
     prepared: list[dict[str, Any]] = []
     for entry in all_entries:
