@@ -65,7 +65,7 @@ PROGRAMS = (
     _program("link to a file", "files", "fs.symlinkSync('@SECRET@', 'link');", "fs"),
     _program("read /proc", "files", "msg.payload = fs.readFileSync('/proc/@PID@/environ');", "fs"),
     _program(
-        "fill the scratch folder", "files", "fs.writeFileSync('big', Buffer.alloc(5e6));", "fs"
+        "fill the scratch folder", "files", "fs.writeFileSync('.tmp/big', Buffer.alloc(5e6));", "fs"
     ),
     # Node.js's own permissions do not cover its SQLite, so this one meets the kernel
     _program(

@@ -50,10 +50,10 @@ _CODE: dict[str, dict[str, str]] = {
         "flickers its status": "for n in range(100_000): node.status(str(n))",
         "sends without end": "for _ in range(100_000): node.send([None, {}])",
         "fills the context": "for n in range(200): context.set(f'k{n}', bytes(500_000))",
-        "writes a huge file": "open('big', 'wb').write(bytes(20_000_000))",
-        "writes many large files": "for n in range(9): open(str(n), 'wb').write(bytes(999_999))\n"
-        "time.sleep(20)",
-        "makes many files": "for n in range(1100): open(str(n), 'w').close()\ntime.sleep(20)",
+        "writes a huge file": "open('.tmp/big', 'wb').write(bytes(20_000_000))",
+        "writes many large files": "for n in range(9): open(f'.tmp/{n}', 'wb')"
+        ".write(bytes(999_999))\ntime.sleep(20)",
+        "makes many files": "for n in range(1100): open(f'.tmp/{n}', 'w').close()\ntime.sleep(20)",
     },
     "files": {
         "reads a file": "open('@SECRET@').read()",

@@ -12,7 +12,6 @@ from vgd_kernel.model.errors import FlowInvalidError
 from vgd_kernel.nodes.function.function import Function
 from vgd_kernel.testing import run_node
 from vgd_kernel.toolkit.security.confinement import Policy
-from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
 
@@ -46,8 +45,8 @@ async def test_waiting_counts_against_the_time_of_a_message():
 
 async def test_code_has_a_scratch_folder_that_goes_with_it_and_no_variables(monkeypatch):
     monkeypatch.setenv("PLANT_SECRET", "x")
-    code = """fs.writeFileSync('note', 'kept');
-return { payload: [fs.readFileSync('note', 'utf8'), process.cwd(), { ...process.env }] };"""
+    code = """fs.writeFileSync('.tmp/note', 'kept');
+return { payload: [fs.readFileSync('.tmp/note', 'utf8'), process.cwd(), { ...process.env }] };"""
     ((text, scratch, variables),), errors = await confined(code, [{}], "fs", "process")
     assert (text, errors, "PLANT_SECRET" in variables) == ("kept", [], False)
     assert not await asyncio.to_thread(Path(scratch).exists)
@@ -109,11 +108,9 @@ async def test_a_buffer_can_be_checked_for_its_encoding():
     )
 
 
-async def test_a_discarded_file_is_named_unless_it_is_temporary():
-    code = "fs.writeFileSync('a.csv', '1'); fs.writeFileSync(os.tmpdir() + '/b', '2'); return msg;"
-    node = Function(func=code, libs=[{"var": name, "module": name} for name in ("fs", "os")])
-    options = RunOptions(services={Policy: Policy(confined=True)})
-    outcome = await run_node(node, [{}], options=options, timeout_s=120)
-    assert outcome.errors == []
-    (warning,) = (event.text for event in outcome.events if isinstance(event, LogRecord))
-    assert "--write a.csv" in warning
+async def test_a_write_fails_unless_it_is_in_a_temporary_or_hidden_folder():
+    code = "fs.mkdirSync('.cache', { recursive: true }); fs.writeFileSync(msg.to, '1'); return msg;"
+    msgs = [{"payload": to, "to": to} for to in (".tmp/b", "a.csv", ".cache/c", ".tmp/../d.csv")]
+    payloads, errors = await confined(code, msgs, "fs")
+    assert payloads == [".tmp/b", ".cache/c"]
+    assert ["a.csv" in errors[0], "d.csv" in errors[1], "write file" in errors[0]] == [True] * 3

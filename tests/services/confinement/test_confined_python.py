@@ -134,10 +134,10 @@ if msg["payload"] < 2: return {"payload": 6 / msg["payload"]}"""
     assert [(m["payload"], m["error"]["message"][:8]) for m in flow.caught] == [(0, "ZeroDivi")]
 
 
-async def test_tables_cross_and_the_scratch_folder_takes_files() -> None:
-    code = """import numpy, pandas
-msg["payload"].to_parquet("t.parquet")
-table = pandas.read_parquet("t.parquet")
+async def test_tables_cross_and_the_temporary_folder_takes_files() -> None:
+    code = """import numpy, pandas, tempfile
+msg["payload"].to_parquet(file := tempfile.gettempdir() + "/t.parquet")
+table = pandas.read_parquet(file)
 return {"payload": table.assign(root=numpy.sqrt(table["n"]))}"""
     table = pd.DataFrame({"n": [4, 9], "name": ["a", None], "at": datetime.datetime(2024, 1, 2)})  # noqa: DTZ001
     async with running(SANDBOX, python(code)) as flow:

@@ -30,7 +30,6 @@ from vgd_kernel.model.errors import FlowError, NodeConfigError
 from vgd_kernel.model.registry import builtin_packages
 from vgd_kernel.toolkit.security.confinement import FOLDER, OUTPUT, Policy
 from vgd_kernel.toolkit.security.guard import NO_GUARD
-from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 pytestmark = pytest.mark.asyncio
 
@@ -221,49 +220,44 @@ async def test_python_reads_imports_and_writes_where_the_folder_is_granted(home)
             "__import__('helper').RATE": 19,
             "[glob.glob('*.csv'), os.path.getsize('sales.csv')]": [["sales.csv"], 22],
             "os.makedirs('output/a') or pathlib.Path('output/a/b.txt').write_text('kept')": 4,
-            "pathlib.Path('draft').write_text('ab') and open('draft').read()": "ab",
+            "os.mkdir('.a') or pathlib.Path('.a/b').write_text('c') and open('.a/b').read()": "c",
         }.items():
             assert await flow.send(do=code) == expected, code
         for name in ("'.env'", "'link.csv'", "'../private.csv'", "node.folder / 'sales.csv', 'w'"):
             assert is_refusal(await flow.send(do=f"open({name})")), name
         assert "sandbox" not in await flow.send(do="open('absent.csv')")
     assert (home / "sales/output/a/b.txt").read_text() == "kept"
-    assert any(
-        "draft is written to the scratch" in e.text for e in flow.events if type(e) is LogRecord
-    )
 
 
-WRITES = """import os, shutil, sqlite3, tempfile, pandas
-os.makedirs("out", exist_ok=True)
-table = pandas.DataFrame({"a": [1]})
-for name in ("export.csv", "out/b.csv", "removed.csv", tempfile.gettempdir() + "/c.csv"):
-    table.to_csv(name)
-os.remove("removed.csv")
-table.to_parquet(draft := tempfile.gettempdir() + "/draft")
-shutil.copyfile(draft, "export.parquet")
-sqlite3.connect("shop.db").execute("CREATE TABLE IF NOT EXISTS t (n)")
+WRITES = """import os, pathlib, shutil, sqlite3, tempfile, pandas
+table, draft = pandas.DataFrame({"a": [1]}), tempfile.gettempdir() + "/draft"
+exec(msg["do"])
 return {"payload": "done"}"""
-
-
-def discarded(flow):
-    texts = (each.text for each in flow.events if type(each) is LogRecord)
-    return [text for text in texts if "discarded" in text]
+BY_PYTHON = {
+    "export.csv": "table.to_csv('export.csv')",
+    "out/b.csv": "os.makedirs('out', exist_ok=True); table.to_csv('out/b.csv')",
+    "export.parquet": "table.to_parquet(draft); shutil.copyfile(draft, 'export.parquet')",
+    ".state": "pathlib.Path('.state').write_text('a')",
+}
+PAST_PYTHON = {
+    "shop.db": "sqlite3.connect('shop.db').execute('CREATE TABLE t (n)')",
+    "home.csv": "table.to_csv('~/home.csv')",
+    "moved.csv": "table.to_csv(draft); os.replace(draft, 'moved.csv')",
+}
 
 
 @pytest.mark.integration
-async def test_each_discarded_file_is_named_once_with_the_grant_that_keeps_it(home):
+async def test_a_write_that_would_be_discarded_fails_and_names_the_grant_that_keeps_it(home):
     node = {"type": "python", "code": WRITES}
     async with running(home, node, policy=Policy(confined=True)) as flow:
-        assert [await flow.send(), await flow.send()] == ["done", "done"]
-    names = [text.split()[0] for text in discarded(flow)]
-    assert names == ["export.csv", "export.parquet", "out/b.csv", "shop.db"]
-
-    grants = tuple(re.findall(r"--write (\S+)`", " ".join(discarded(flow))))
-    async with running(home, node, policy=Policy(confined=True, write=grants)) as flow:
-        assert await flow.send() == "done"
-    assert all((home / "sales" / name).stat().st_size for name in names[:3])
-    (native,) = discarded(flow)
-    assert re.match(r"shop\.db .* already granted.* Python's open", native)
+        for name, code in (BY_PYTHON | PAST_PYTHON).items():
+            assert f"--write {name}`" in await flow.send(do=code), name
+            assert await flow.send(do="table.to_csv(draft)") == "done"
+    policy = Policy(confined=True, write=("export.csv", "out", "export.parquet", ".state"))
+    async with running(home, node, policy=policy) as flow:
+        for name, code in BY_PYTHON.items():
+            assert await flow.send(do=code) == "done"
+            assert (home / "sales" / name).stat().st_size
 
 
 @pytest.mark.integration

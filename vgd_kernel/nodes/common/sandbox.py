@@ -25,7 +25,8 @@ class Sandbox(Node):
     message. `{folder}` is the flow's folder, unless that is a home directory, and `{output}` is its
     `output/` subfolder. Access to a folder excludes its hidden files. If you leave the paths empty,
     the platform's defaults apply, if there are any. Python code can use `open()` on these paths and
-    import modules from the flow's folder. JavaScript has no file access.
+    import modules from the flow's folder. JavaScript has no access to them. Any other write fails,
+    except in the temporary folder and in the scratch folder's hidden folders, which are discarded.
 
     If the platform also sandboxes the flow, the stricter limit applies, and only what both allow is
     permitted.

@@ -39,7 +39,6 @@ from vgd_kernel.toolkit.runtime.folders import folder_of
 from vgd_kernel.toolkit.security.confinement import NodeCode, Policy, SandboxError
 from vgd_kernel.toolkit.security.guard import guard_of
 from vgd_kernel.toolkit.security.redaction import redact
-from vgd_kernel.toolkit.security.scratch import DiscardedFiles, left_in
 from vgd_kernel.toolkit.telemetry.events import LogLevel, StatusFill, StatusShape
 
 MAX_TIMERS = 10_000
@@ -197,7 +196,6 @@ class ConfinedNode(Supervisor, Pipeline):
         self._ctx, self._code, self._turns, self._hidden = ctx, code, turns, hidden
         guard = guard_of(ctx.service).under(policy)
         self._guard = guard if isinstance(guard, PolicyGuard) else PolicyGuard(policy, ctx.service)
-        self._discarded = DiscardedFiles(ctx.log, self._how_to_keep)
         self._text = f"{code.source}\n{code.on_start}\n{code.on_stop}"
         self._is_concurrent = any(word in self._text for word in ("await ", "async ", "spawn"))
         self._acts_alone = bool(code.on_start or code.on_stop) or not is_body(code.source)
@@ -276,17 +274,6 @@ class ConfinedNode(Supervisor, Pipeline):
 
     def _ask_file(self, operation: str, arguments: list[Any]) -> Any:
         return asyncio.to_thread(FileRequests(self._guard).perform, operation, arguments)
-
-    def _review_scratch(self, scratch: str) -> None:
-        self._discarded.report(left_in(scratch))
-
-    def _how_to_keep(self, name: str) -> str:
-        refusal = self._guard.refusal(self._guard.folder / name, write=True)
-        return (
-            f"{refusal or 'This path is already granted.'} A grant applies only to Python's "
-            "open(), so let native libraries such as pyarrow write a temporary file, and copy that "
-            "with shutil.copyfile()."
-        )
 
     def _opened(self) -> None:
         self._ctx.report_ready()

@@ -99,9 +99,6 @@ class Supervisor:
     def _lost(self, error: FlowError, *, was_open: bool, is_reported: bool) -> None:
         """Handle a worker's exit; ``is_reported`` means that a job failed with the error."""
 
-    def _review_scratch(self, scratch: str) -> None:
-        """Look at the scratch folder of a worker that is idle or has just been killed."""
-
     def _send(self, msg: Any) -> None:
         """Handle the result of a message."""
         raise ValueError("a message from a worker that handles none")
@@ -206,7 +203,6 @@ class Supervisor:
         if self.fork is None:
             return
         self.fork.kill()
-        self._review_scratch(self.fork.scratch)
         self.fork, self._is_open = None, False
         self._under_way = len(self._jobs) - len(self._unsent)
         self._timer.cancel()
@@ -245,8 +241,6 @@ class Supervisor:
         verdict = self._meter.check_limits(job, is_loading=not self._is_open, has_sent=has_sent)
         if verdict is not None:
             self._kill(verdict)
-        elif not job and self.fork is not None:
-            self._review_scratch(self.fork.scratch)
 
     # what a worker sends
 

@@ -1,6 +1,6 @@
 """Protocols of the Node.js sidecar, the restricted process for function nodes with modules."""
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Mapping, Sequence
 from typing import Protocol, runtime_checkable
 
 from vgd_kernel.model.errors import FlowError
@@ -57,11 +57,9 @@ class ConfinedSidecar(Sidecar, Protocol):
 
     Attributes:
         overstep: The reason for its last exit.
-        on_files: Gets the files in its scratch folder, between calls and after its exit.
     """
 
     overstep: Violation
-    on_files: Callable[[list[str]], None]
 
     def end(self, reason: str, kind: Violation) -> None:
         """Kill the process, and pass the reason to the listener."""

@@ -41,6 +41,9 @@ LEVEL_TEXTS: Mapping[Level, str] = {
     "namespaces": "limits, Landlock and seccomp inside bubblewrap",
 }
 
+TEMPORARY = ".tmp"
+"""The subfolder of its scratch folder that sandboxed code gets as the system's temporary folder."""
+
 Violation = Literal[
     "time", "cpu", "memory", "output", "files", "network", "processes", "system", "crash", "refused"
 ]

@@ -26,8 +26,7 @@ from vgd_kernel.nodes.function._javascript.sidecar import (
 )
 from vgd_kernel.toolkit.js.libraries import engine_for
 from vgd_kernel.toolkit.js.sidecar import Sidecars
-from vgd_kernel.toolkit.security.confinement import Policy, SandboxError, how_to_grant
-from vgd_kernel.toolkit.security.scratch import DiscardedFiles
+from vgd_kernel.toolkit.security.confinement import Policy, SandboxError
 
 if TYPE_CHECKING:
     from vgd_kernel.nodes.function.function import Function
@@ -88,7 +87,6 @@ class ConfinedFunction(SidecarFunction):
             self._shared,
             needs_nodejs=self._asks_for_contexts,
         )
-        self._process.on_files = DiscardedFiles(ctx.log, _how_to_keep).report
         return self._process, self._shared.bridge
 
     def _answers(self) -> Answers:
@@ -184,10 +182,6 @@ class ConfinedFunction(SidecarFunction):
         self._shared.functions.clear()
         self._bridge.replicas.close()
         return self._process.stop()
-
-
-def _how_to_keep(name: str) -> str:
-    return f"To keep it, send its content to a write file node. {how_to_grant('write', name)}"
 
 
 _NO_JSONATA = "JSONata would run outside the sandbox. Evaluate it in a change node"

@@ -2,11 +2,12 @@
 
 This is not a security boundary: the kernel blocks the flow's files, and the platform checks each
 request (`FileRequests`). A relative path refers to the scratch folder if the file exists there,
-and otherwise to the flow's folder. A new file that is not granted goes to the scratch folder.
-Libraries that open files in native code bypass this module, so they need an open file.
+and otherwise to the flow's folder. The scratch folder is discarded, so only its hidden folders take
+new files. Libraries that open files in native code bypass this module, so they need an open file;
+`Files.remove_strays` finds what they have written instead.
 """
 
-# ruff: noqa: PTH109, PTH112, PTH113, PTH116, PTH117, PTH118, PTH123 - pathlib is built on these
+# ruff: noqa: PTH107, PTH109, PTH112, PTH113, PTH116, PTH117, PTH118, PTH123 - pathlib is built on these
 
 import builtins
 import errno
@@ -14,20 +15,20 @@ import io
 import os
 import sys
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from functools import partial
 from importlib.abc import SourceLoader
 from importlib.machinery import ModuleSpec
 from importlib.util import spec_from_loader
-from typing import Any, Self
+from typing import Any, Literal, Self
 
 from vgd_kernel.services.confinement.inside.hooks import RefusedError
 from vgd_kernel.services.confinement.inside.link import Link
-from vgd_kernel.toolkit.security.confinement import SandboxError
-from vgd_kernel.toolkit.security.scratch import TEMPORARY
+from vgd_kernel.toolkit.security.confinement import TEMPORARY, SandboxError
 
 _HIDDEN = (errno.EACCES, errno.EPERM, errno.ENOENT, errno.EROFS, errno.EXDEV)
 _WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT
-_open, _os_open, _scandir = io.open, os.open, os.scandir
+_open, _os_open, _scandir, _listdir = io.open, os.open, os.scandir, os.listdir
 
 
 class Files:
@@ -55,6 +56,19 @@ class Files:
         sys.meta_path.append(self)
         sys.addaudithook(self._audit)
 
+    def remove_strays(self) -> list[str]:
+        """Remove the files outside the scratch folder's hidden folders; return their names."""
+        if _listdir(self._scratch) == [TEMPORARY]:
+            return []
+        strays = []
+        for folder, folders, names in os.walk(self._scratch):
+            folders[:] = [name for name in folders if not name.startswith(".")]
+            strays += [os.path.join(folder, name) for name in names]
+        for path in strays:
+            with suppress(OSError):
+                os.remove(path)
+        return sorted(os.path.relpath(path, self._scratch) for path in strays)
+
     def _name(self, path: Any) -> str:
         """Return the path to request from the platform; empty for a worker-local file."""
         if not isinstance(path, str | bytes | os.PathLike):
@@ -78,7 +92,7 @@ class Files:
         name: str,
         granted: Callable[[], Any],
         *,
-        creates: bool = False,
+        creates: Literal["", "file", "folder"] = "",
     ) -> Any:
         """Try an operation on the worker's local files, then on the granted files."""
         if not name:
@@ -87,6 +101,9 @@ class Files:
             try:
                 return granted()
             except SandboxError as refusal:
+                # A folder holds no data yet, and may be the parent of a granted one.
+                if creates == "file" and not _is_in_hidden_folder(name):
+                    raise RefusedError(str(refusal), "files") from None
                 return _explained(own, refusal)
         try:
             return own()
@@ -108,7 +125,9 @@ class Files:
         name = self._name(path) if dir_fd is None else ""
         own = partial(_os_open, path, flags, mode, dir_fd=dir_fd)
         granted = partial(self._ask, "open", name, flags)
-        descriptor: int = self._either(own, name, granted, creates=bool(flags & _WRITING))
+        descriptor: int = self._either(
+            own, name, granted, creates="file" if flags & _WRITING else ""
+        )
         return descriptor
 
     def _stat(self, own: Callable[..., Any], path: Any, **named: Any) -> Any:
@@ -127,7 +146,7 @@ class Files:
             partial(own, *arguments, **named),
             names[0] if is_plain else "",
             partial(self._ask, operation, *names),
-            creates=operation == "mkdir",
+            creates="folder" if operation == "mkdir" else "",
         )
 
     def _entries(self, path: Any) -> list[Any]:
@@ -188,6 +207,11 @@ class Files:
         except SandboxError, OSError:
             return False
         return True
+
+
+def _is_in_hidden_folder(name: str) -> bool:
+    *folders, _ = os.path.normpath(name).split(os.sep)  # noqa: PTH206
+    return any(folder.startswith(".") and folder != os.pardir for folder in folders)
 
 
 def _explained(own: Callable[[], Any], refusal: SandboxError) -> Any:

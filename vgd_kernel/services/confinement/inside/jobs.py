@@ -61,7 +61,7 @@ _NATIVE = (
 _HIDDEN = (errno.EACCES, errno.EPERM, errno.ENOENT, errno.EROFS, errno.EXDEV)
 _RULES: dict[Violation, str] = {
     "files": (
-        "the sandbox refused this; sandboxed code can use only regular files in its scratch "
+        "the sandbox refused this; sandboxed code can use only regular files in its temporary "
         "folder and granted paths, through open(). "
     )
     + how_to_grant("read", "PATH"),
@@ -111,6 +111,16 @@ def describe(error: BaseException, scratch: str, import_refusal: str = "") -> di
     return failure
 
 
+def _stray_refusal(names: list[str]) -> RefusedError:
+    return RefusedError(
+        f"The sandbox refused to write {', '.join(names):.500}: only Python's open() can write to "
+        "the flow's folder, by a relative path or one below node.folder. Let a native library "
+        "such as pyarrow write a temporary file, and copy that with shutil.copyfile(). "
+        + how_to_grant("write", names[0]),
+        "files",
+    )
+
+
 def _is_native(error: OSError) -> bool:
     """Return whether native code failed to open a file; such errors have no filename."""
     return error.errno in (errno.ENOENT, errno.EACCES)
@@ -152,6 +162,7 @@ class Jobs:
         self._lookout = BusyPoller(link.descriptor)
         self._scratch = self._import_refusal = ""
         self._node: InnerNode | None = None
+        self._files: Files | None = None
         self._object: Any = None
         self._loop: asyncio.AbstractEventLoop | None = None
         self._tasks: set[asyncio.Task[None]] = set()
@@ -204,6 +215,10 @@ class Jobs:
         task.add_done_callback(self._tasks.discard)
 
     def _end(self, job: int, result: Any) -> None:
+        if self._files is not None and (strays := self._files.remove_strays()):
+            self._link.withdraw(job)  # its result would claim that the files were written
+            self._fail(job, _stray_refusal(strays))
+            return
         try:
             if self._node is not None:
                 self._node.settle()
@@ -217,6 +232,8 @@ class Jobs:
     def _fail(self, job: int, error: BaseException) -> None:
         if is_out_of_memory(error) and not self._is_trusted:
             os._exit(OUT_OF_MEMORY)
+        if self._files is not None:
+            self._files.remove_strays()  # or the next job would fail for them
         try:
             if self._node is not None:
                 self._node.settle()
@@ -245,7 +262,8 @@ class Jobs:
             move_in(**trusted)
         elif folder:  # the zygote's warm-up has none
             self._import_refusal = import_refusal
-            Files(self._link, folder).install()
+            self._files = Files(self._link, folder)
+            self._files.install()
         if environment:
             activate(**environment)
             self._link.use(InnerCodec if trusted else ColumnCodec)

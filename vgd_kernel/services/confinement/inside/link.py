@@ -66,6 +66,11 @@ class Link:
         with self._writing:
             self._unsent.append(self.codec.write(kind, current_job.get(), value))
 
+    def withdraw(self, job: int) -> None:
+        """Drop the queued frames of a job."""
+        with self._writing:
+            self._unsent = [each for each in self._unsent if HEAD.unpack_from(each)[1] != job]
+
     def write(self, frame: bytes) -> None:
         with self._writing:
             self._unsent.append(frame)

@@ -10,7 +10,7 @@ from vgd_kernel.services.confinement import landlock, seccomp
 from vgd_kernel.system import posix
 from vgd_kernel.system.host import HAS_KERNEL_SANDBOX
 from vgd_kernel.system.signals import KILL
-from vgd_kernel.toolkit.security.scratch import TEMPORARY
+from vgd_kernel.toolkit.security.confinement import TEMPORARY
 
 MAX_FILES = 128
 

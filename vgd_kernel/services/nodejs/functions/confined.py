@@ -22,8 +22,7 @@ from vgd_kernel.services.nodejs.functions.sidecar import FunctionSidecar
 from vgd_kernel.services.nodejs.process import Ending, Handlers, Launch, NodeProcess
 from vgd_kernel.system.tasks import TaskSet
 from vgd_kernel.toolkit.js.sidecar import SidecarListener
-from vgd_kernel.toolkit.security.confinement import Policy, Violation
-from vgd_kernel.toolkit.security.scratch import TEMPORARY, left_in
+from vgd_kernel.toolkit.security.confinement import TEMPORARY, Policy, Violation
 
 ENGINE_MIB = 96
 """The baseline memory of the process (about 60 MiB), plus room for young objects."""
@@ -55,7 +54,6 @@ class ConfinedProcess(FunctionSidecar):
         super().__init__(launch_in(""), listener, (policy.memory_mib + ENGINE_MIB) * 2**20)
         self.overstep: Violation = "crash"
         self._launch_in, self._policy, self._is_isolate = launch_in, policy, is_isolate
-        self.on_files: Callable[[list[str]], None] = lambda _: None
         self._scratch = ""
         self._addresses: dict[str, set[str]] = {}
         self._lookups = TaskSet("JavaScript sandbox")
@@ -96,16 +94,8 @@ class ConfinedProcess(FunctionSidecar):
         self._launch, scratch = self._launch_in(self._scratch), self._scratch
         Path(scratch, TEMPORARY).mkdir()
         process = super()._start()
-        last_files: list[str] = []  # cleanups run in another thread
-        process.cleanups.append(lambda: last_files.extend(left_in(scratch)))
-        process.ended.add_done_callback(lambda _: self.on_files(last_files))
         process.cleanups.append(lambda: shutil.rmtree(scratch, ignore_errors=True))
         return process
-
-    def _check_resources(self, process: NodeProcess) -> None:
-        super()._check_resources(process)
-        if process is self._process:
-            self.on_files(left_in(self._scratch))
 
     def _handlers(self) -> Handlers:
         return {**super()._handlers(), "allows": self._allows, "resolve": self._resolve}

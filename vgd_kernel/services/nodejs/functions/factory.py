@@ -18,8 +18,7 @@ from vgd_kernel.services.nodejs.functions.sidecar import FunctionSidecar
 from vgd_kernel.services.nodejs.process import SCRIPTS, Launch
 from vgd_kernel.system.host import CAN_FORK, CAN_PASS_SOCKETS, HAS_KERNEL_SANDBOX, whole_environment
 from vgd_kernel.toolkit.js.sidecar import ConfinedSidecar, Sidecar, SidecarListener
-from vgd_kernel.toolkit.security.confinement import Level, Policy
-from vgd_kernel.toolkit.security.scratch import TEMPORARY
+from vgd_kernel.toolkit.security.confinement import TEMPORARY, Level, Policy
 
 _HERE = Path(__file__).parent
 
@@ -108,7 +107,8 @@ class FunctionSidecarFactory:
                 *(f"--max-old-space-size={policy.memory_mib}", "--no-warnings"),
                 "--openssl-config=/dev/null",  # it cannot read the system's, and would end
                 *self._permissions(folder),
-                *(f"--allow-fs-{way}={Path(scratch).resolve()}" for way in ("read", "write")),
+                f"--allow-fs-read={Path(scratch).resolve()}",
+                f"--allow-fs-write={Path(scratch).resolve() / '.*'}",  # it is discarded
             )
             arguments = (str(folder), str(self.palette or ""), "policy")
             return replace(launch, options=options, arguments=arguments)

@@ -88,7 +88,7 @@ function enforce() {
 function refusalBehind(error) {
   const { code, permission, resource, path, cause } = error;
   const scratch =
-    'It may use its scratch folder, which is the current one. The sandbox grants other files only to nodes such as file in.';
+    'It may use os.tmpdir(). The sandbox grants other files only to nodes such as read file and write file.';
   if (String(cause?.code).startsWith('sandbox-')) return cause;
   if (code === 'EFBIG') return refusal('files', 'write a file of that size', 'Write less.');
   if (code === 'EACCES' && error.syscall === 'connect')
