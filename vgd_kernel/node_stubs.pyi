@@ -389,8 +389,8 @@ class _SharedMethods:
     ) -> NodeRef:
         """Scores answers against expected values, and charts the scores."""
     def exec(
-        self, /, command: str = "", *, append_property: str | Property = "", append: str = "",
-        use_spawn: bool = False, timeout: float | str | timedelta | None = None,
+        self, /, command: str = "", *, append_property: str | Property = "", quote: bool = True,
+        append: str = "", use_spawn: bool = False, timeout: float | str | timedelta | None = None,
         win_hide: bool = False, numeric_return_code: bool = False, description: str | None = None,
         disabled: bool | None = None, wait_for_inputs: bool | None = None,
         retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,

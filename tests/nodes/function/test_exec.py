@@ -10,8 +10,10 @@ from typing import Any
 
 import pytest
 
+import vgd_kernel as vgd
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
+from vgd_kernel.model.catalog.palette import describe
 from vgd_kernel.nodes.function import exec
 from vgd_kernel.nodes.function.exec import Exec
 from vgd_kernel.testing import NodeOutcome, run_node
@@ -73,6 +75,47 @@ async def test_a_property_and_a_text_are_appended(
     config: dict[str, Any], msg: dict[str, Any], expected: str
 ) -> None:
     assert payloads(await run("echo", msg, **config))[0] == [expected]
+
+
+@pytest.mark.parametrize("spawn", ["false", "true"])
+@pytest.mark.parametrize("text", ["Q1 report; echo two", 'O\'Brien $HOME "*"', ""])
+async def test_a_new_node_passes_the_property_as_one_argument(spawn: str, text: str) -> None:
+    config = {"addpay": "payload", "append": "b c", "useSpawn": spawn}
+    outcome = await run("printf %s,%s,%s", {"payload": text}, **config)
+    assert "".join(payloads(outcome)[0]) == f"{text},b,c"
+
+
+async def test_a_node_from_node_red_appends_text_until_that_is_changed() -> None:
+    entry = {"id": "e", "type": "exec", "command": "echo", "addpay": "payload", "wires": [[]]}
+    flow = vgd.Flow(entries=[entry])
+
+    async def output() -> str:
+        running = await start(flow, installed())
+        results: list[Any] = []
+        running.tap("e", results.append)
+        running.send("e", {"payload": "a; echo b"})
+        await running.idle()
+        await running.stop()
+        return str(results[0]["payload"])
+
+    flow["e"].configure(timeout=60)
+    assert await output() == "a\nb\n"
+    flow["e"].configure(quote=True)
+    assert await output() == "a; echo b\n"
+
+
+async def test_python_and_the_palette_quote_and_the_form_shows_an_older_node_as_it_runs() -> None:
+    flow, palette = vgd.Flow(), describe(Exec)
+    assert flow.exec("ls").entry["quote"] is flow.add("exec").entry["quote"] is True
+    assert palette["defaults"]["quote"] is True
+    assert palette["schema"]["properties"]["quote"]["default"] is False
+
+
+async def test_the_shell_of_windows_gets_only_what_it_leaves_alone(monkeypatch) -> None:
+    monkeypatch.setattr(exec, "PLATFORM", "win32")
+    assert exec._shell_argument("a & b\\") == '"a & b\\\\"'
+    with pytest.raises(exec.ExpressionError, match="uses no shell"):
+        exec._shell_argument('" & dir')
 
 
 async def test_older_entries_append_the_payload() -> None:

@@ -459,6 +459,8 @@ def _can_move(node: NodePlan, guarantees: Guarantees) -> bool:
         return bool(entry.get("repeat")) or _names_context(entry)
     if is_holding(node) or (kind == "switch" and _remembers(entry)):
         return not (guarantees.keeps_state or guarantees.is_deployed)
+    if kind == "exec" and entry.get("quote") and entry.get("addpay", True):
+        return False  # Node-RED would let the shell interpret the property
     if kind in FILE_TYPES:
         return not guarantees.has_folder
     return not (kind in _SUPERVISED and guarantees.is_deployed)

@@ -3,10 +3,11 @@
 import asyncio
 import contextlib
 import re
+import shlex
 import signal
 from collections.abc import AsyncIterator, Callable, Mapping
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any, ClassVar, Literal
 
 from pydantic import Field
 
@@ -24,6 +25,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, NumberText, PathText, Text, number
 from vgd_kernel.model.form import hint
+from vgd_kernel.system.host import PLATFORM
 from vgd_kernel.system.process import PIPE, Process, signal_name, signal_program, start
 from vgd_kernel.toolkit.js.text import readable
 from vgd_kernel.toolkit.js.values import to_text
@@ -60,8 +62,12 @@ class Exec(Node):
     - *While the command runs* (spawn mode) runs a program without a shell and streams its output.
       The exit code is sent last.
 
-    The command is killed when the timeout expires. It runs with the permissions of this process, so
-    never build it from untrusted input.
+    **As one argument** passes the property unchanged, whatever spaces, quotes or `;` it contains.
+    End the command with `--` if the program could take it for an option. Without that setting, as
+    in a flow from Node-RED, the property is part of the command line, so **its sender can run any
+    command** with the permissions of this process.
+
+    The command is killed when the timeout expires.
     """
 
     spec = NodeSpec(
@@ -79,6 +85,7 @@ class Exec(Node):
             "addpay": hint(
                 "Append msg.", "Property to append to the command. Leave empty to append nothing."
             ),
+            "quote": hint(),
             "append": hint("Extra input"),
             "useSpawn": hint(
                 "Output",
@@ -91,9 +98,16 @@ class Exec(Node):
         },
         labels=(Label("{command}"),),
     )
+    absent: ClassVar[Mapping[str, Any]] = {"quote": False}
 
     command: Text = text_field("", title="Command")
     addpay: PathText = text_field("", title="Append property", description="Optional.")
+    quote: Flag = Field(
+        default=True,
+        title="As one argument",
+        description="If off, the property is appended as text, which a shell interprets.",
+        json_schema_extra={"default": False},  # the form shows this for an entry without the field
+    )
     append: Text = text_field("", title="Append text")
     useSpawn: Literal["false", "true"] = Field(  # noqa: N815 - Node-RED's name
         default="false",
@@ -122,7 +136,6 @@ class Exec(Node):
             get = compile_input(self.addpay, "msg", ctx)
         commands = Commands(ctx, timeout_s=number(self.timer), plain_code=self.oldrc)
         command, append = self.command.strip(), self.append.strip()
-        run = commands.run_program if self.useSpawn == "true" else commands.run_shell
         ctx.on_close(ctx.status)
 
         async def receive(msg: Message) -> None:
@@ -130,8 +143,15 @@ class Exec(Node):
                 commands.kill(msg)
                 return
             value = get(msg) if get is not None else UNDEFINED
-            line = command if value is UNDEFINED else f"{command} {to_text(value)}"
-            await run(msg, f"{line} {append}" if append else line)
+            texts = [] if value is UNDEFINED else [to_text(value)]
+            extra = [append] if append else []
+            if self.useSpawn == "false":
+                texts = [_shell_argument(text) for text in texts] if self.quote else texts
+                await commands.run_shell(msg, " ".join([command, *texts, *extra]))
+            elif self.quote:
+                await commands.run_program(msg, [*_split(command), *texts, *_split(append)])
+            else:
+                await commands.run_program(msg, _split(" ".join([command, *texts, *extra])))
 
         return receive
 
@@ -209,9 +229,8 @@ class Commands:
         self._ctx.status("red", "dot", f"error:{process.returncode}")
         return {"code": process.returncode, "message": text}
 
-    async def run_program(self, msg: Message, line: str) -> None:
+    async def run_program(self, msg: Message, arguments: list[str]) -> None:
         """Run a program without a shell and send what it writes while it runs."""
-        arguments = [_unquoted(match[0]) for match in _ARGUMENT.finditer(line)]
         if not arguments:
             raise ThrownError("Cannot read properties of null (reading 'map')", kind="TypeError")
         try:
@@ -253,6 +272,23 @@ class Commands:
         status = {"code": code, **({"signal": name} if name else {})}
         msg["payload"] = code if self._plain_code else status
         self._ctx.outputs[2](clone(msg))
+
+
+def _shell_argument(text: str) -> str:
+    """Return the word that this system's shell passes to a program as ``text``."""
+    if PLATFORM != "win32":
+        return shlex.quote(text)
+    if not set(text).isdisjoint('"%\r\n'):  # cmd.exe interprets these even between quotes
+        raise ExpressionError(
+            "The shell of Windows cannot pass quotes, percent signs or line breaks in an argument. "
+            'Set Output to "While the command runs", which uses no shell.'
+        )
+    backslashes = text[len(text.rstrip("\\")) :]  # they would escape the closing quote
+    return f'"{text}{backslashes}"'
+
+
+def _split(line: str) -> list[str]:
+    return [_unquoted(match[0]) for match in _ARGUMENT.finditer(line)]
 
 
 def _unquoted(argument: str) -> str:

@@ -397,7 +397,8 @@ class Signature:
         unchanged = {name: value for name, value in current.items() if name not in (*names, "omit")}
         raw = {key: value for key, value in current.get("raw", {}).items() if key not in keys}
         stored = self.stored({**unchanged, **updates, "raw": raw | dict(updates.get("raw", {}))})
-        before = {**self.defaults, **entry}
+        absent = {key: value for key, value in self.cls.absent.items() if key in keys}
+        before = {**self.defaults, **absent, **entry}
         for key in (
             each.keys[0] for each in named if each in ANNOTATIONS and each.keys[0] in entry
         ):
