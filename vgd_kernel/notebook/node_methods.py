@@ -9,12 +9,11 @@ them too. Type checkers see those of the built-in types in ``vgd_kernel/node_stu
 from __future__ import annotations
 
 import inspect
-import logging
 import os
 import textwrap
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from functools import lru_cache, partial
+from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model import Registry
@@ -295,12 +294,6 @@ def configure_node(node: NodeRef, args: Sequence[Any], kwargs: Mapping[str, Any]
             flow.connect(sender, node)
 
 
-def _warn(flow: Flow, *texts: str) -> None:
-    if flow._is_recorded:  # a canvas repeats the calls on other flows
-        for text in texts:
-            logging.getLogger(__name__).warning("%s", text)
-
-
 def _configure_tab(tab: NodeRef, args: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
     """Declare flow parameters, which are stored as the environment variables of a tab."""
     if args or kwargs.keys() != {"parameters"} or not isinstance(kwargs["parameters"], Mapping):
@@ -377,7 +370,7 @@ def _resolve(
         sources.append(value)
         return value
 
-    arguments |= signature.carry_classes(arguments, class_code, partial(_warn, flow))
+    arguments |= signature.carry_classes(arguments, class_code)
     for name, value in list(arguments.items()):
         for node in value if isinstance(value, tuple) else items_of(value):
             if isinstance(node, NodeId) and getattr(node, "flow", flow) is not flow:

@@ -4,6 +4,7 @@ import json
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.toolkit.builder.parameters import ClassCode, Fields, Parameter, Sugar, rows_of
 from vgd_kernel.toolkit.builder.symbols import as_list
 from vgd_kernel.toolkit.llm.class_validators import ANSWER_CLASS, classes_in, validator_names
@@ -68,8 +69,8 @@ def _read_properties(entry: Fields) -> Any:
     return read(entry["properties"])
 
 
-def _carry_validators(arguments: Fields, code_of: ClassCode, warn: Callable[[str], None]) -> Fields:
-    """Replace ``validate=True`` with the code of the class, or warn of its validators."""
+def _carry_validators(arguments: Fields, code_of: ClassCode) -> Fields:
+    """Add the code of a class that has validators, or of any class for ``validate=True``."""
     kind, validate = arguments.get("properties"), arguments.get("validate")
     if not isinstance(kind, type) or validate not in (True, None):
         return {}
@@ -77,15 +78,16 @@ def _carry_validators(arguments: Fields, code_of: ClassCode, warn: Callable[[str
         schema_of(kind)
     except ValueError:
         return {}  # writing the properties reports it
-    if validate:
-        return {"validate": f"{code_of(classes_in(kind))}\n\n\n{ANSWER_CLASS} = {kind.__name__}\n"}
-    if names := validator_names(kind):
-        warn(
-            f"structured_output() uses only the JSON Schema of {kind.__name__}, so these "
-            f"validators will not run: {', '.join(names)}. Pass validate=True to run them, or "
-            "validate=False to go without them."
-        )
-    return {"validate": False}  # configure() must not keep those of an earlier class
+    if not validate and not validator_names(kind):
+        return {"validate": False}  # configure() must not keep those of an earlier class
+    try:
+        code = code_of(classes_in(kind))
+    except FlowError as error:
+        raise FlowError(
+            f"The flow cannot store the validators of {kind.__name__}. {error} To use only the "
+            "class's JSON Schema, pass validate=False."
+        ) from error
+    return {"validate": f"{code}\n\n\n{ANSWER_CLASS} = {kind.__name__}\n"}
 
 
 def _write_validate(value: Any) -> Fields:
@@ -122,8 +124,8 @@ _VALIDATE = Parameter(
     ("code",),
     _write_validate,
     lambda entry: entry["code"] or None,
-    "If True, the class's validators run on each answer, and the flow stores their code. Otherwise "
-    "only its JSON Schema applies. A string is such code.",
+    "A class's validators run on each answer, and the flow stores their code. If False, only its "
+    "JSON Schema applies. True also runs a class without validators. A string is such code.",
 )
 _CATEGORIES = Parameter(
     "categories",

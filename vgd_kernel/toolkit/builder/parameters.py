@@ -123,8 +123,8 @@ class Sugar:
         lists: Text fields that hold a comma-separated list.
         columns: Text fields that hold column names, and so accept ``col("a")``.
         interpret: Takes the bound arguments, and returns them as the parameters that they mean.
-        carry_classes: Takes the bound arguments of a call, a function that returns the code of some
-            classes, and one that logs a warning. Returns the arguments to replace.
+        carry_classes: Takes the bound arguments of a call, and a function that returns the code of
+            some classes. Returns the arguments to replace.
         finish: Completes the fields, given those that the arguments set, and returns them.
         merge_positional: Takes the positional arguments. Returns them by parameter if they are
             several values of one, and otherwise nothing.
@@ -153,7 +153,7 @@ class Sugar:
     lists: tuple[str, ...] = ()
     columns: tuple[str, ...] = ()
     interpret: Callable[[Fields], Fields] = lambda arguments: arguments
-    carry_classes: Callable[[Fields, ClassCode, Callable[[str], None]], Fields] = lambda *_: {}
+    carry_classes: Callable[[Fields, ClassCode], Fields] = lambda *_: {}
     finish: Callable[[dict[str, Any]], dict[str, Any]] | None = None
     merge_positional: Callable[[Sequence[Any]], dict[str, Any]] = lambda arguments: {}
     modernize: Callable[[Fields], Fields] = lambda entry: {}

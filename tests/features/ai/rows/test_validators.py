@@ -182,13 +182,16 @@ async def test_a_job_runs_the_validators(server, define, tmp_path):
     assert ",EUR," in (tmp_path / "out.csv").read_text("utf-8")
 
 
-def test_validators_that_will_not_run_are_named(server, define, caplog):
+def test_validators_run_unless_they_are_turned_off(server, define):
     kind = define()
+    assert step_for(server, kind).output()[0]["currency"] == "EUR"
     assert step_for(server, kind, validate=False).entry["code"] == ""
-    assert not caplog.messages
-    assert step_for(server, kind).entry["code"] == ""
-    [warning] = caplog.messages
-    assert "will not run: Address.<lambda>, Invoice.adds_up, Invoice.upper, tidy." in warning
+
+
+def test_validators_that_cannot_be_stored_are_refused(server, define):
+    kind = define(CLASSES.replace('{"germany": "DE"}', "__import__('threading').Lock()"))
+    with pytest.raises(FlowError, match=r"(?s)validators of Invoice.*COUNTRIES.*validate=False"):
+        step_for(server, kind)
 
 
 def test_another_class_does_not_keep_the_earlier_validators(server, define):

@@ -57,10 +57,10 @@ class StructuredOutput(RowNode, PythonCodeNode):
     Anthropic and Bedrock cannot enforce a dictionary or a value of any type, so they get such a
     schema only in the prompt.
 
-    **Validators**: of a Python class, only the JSON Schema applies. With `validate=True`, the node
-    also stores the class's code, and runs its validators and default factories on each answer,
-    including cached ones. A `ValueError` rejects the answer, and any other exception stops the
-    step. Files, imports, packages and the **sandbox** work as in the *python* node.
+    **Validators**: if a Python class has validators, the node stores the class's code, and runs
+    them and its default factories on each answer, including cached ones. With `validate=False`,
+    only the JSON Schema applies. A `ValueError` rejects the answer, and any other exception stops
+    the step. Files, imports, packages and the **sandbox** work as in the *python* node.
     """
 
     spec = NodeSpec(
