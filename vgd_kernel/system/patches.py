@@ -585,6 +585,25 @@ def langchain_tool_text(
 
 
 @contextmanager
+def langgraph_tool_calls(invoke: Callable[..., Any], ainvoke: Callable[..., Any]) -> Iterator[None]:
+    """Run LangGraph's ``ToolNode`` through functions that get the original method first.
+
+    Condition: a written graph runs. Reason: the parallel calls of one node get the answers to
+    their interrupts in the order in which they ask, so one may get another's approval.
+    """
+    node: Any = importlib.import_module("langgraph.prebuilt").ToolNode
+
+    def around(wrapper: Callable[..., Any], original: Callable[..., Any]) -> Any:
+        return wraps(original)(lambda self, *args, **named: wrapper(original, self, *args, **named))
+
+    with (
+        _replaced(node, "invoke", around(invoke, node.invoke)),
+        _replaced(node, "ainvoke", around(ainvoke, node.ainvoke)),
+    ):
+        yield
+
+
+@contextmanager
 def inherited_by_threads(variable: ContextVar[Any], read: Callable[[], Any]) -> Iterator[None]:
     """Set a variable, in new threads and in a pool's calls, to what their creator's ``read`` gives.
 

@@ -39,6 +39,7 @@ from vgd_kernel.features.ai.graphs.approvals import as_approval
 from vgd_kernel.features.ai.graphs.code_module import execute, execute_file
 from vgd_kernel.features.ai.graphs.records import Records
 from vgd_kernel.features.ai.graphs.saver import JournalSaver
+from vgd_kernel.features.ai.graphs.tool_calls import invoke_as_tasks, invoke_in_order
 from vgd_kernel.features.ai.graphs.usage_meter import CUT_CALL, UsageMeter, current_meter
 from vgd_kernel.features.ai.models.failures import is_overflow
 from vgd_kernel.features.ai.models.message_conversion import EARLIER_TEXT, said_with_calls
@@ -267,6 +268,7 @@ class WrittenProgram:
             record.pop("usage", None)
         meter = UsageMeter(self._ctx, record, msg)
         patches.runs.apply(patches.langchain_tool_text, _tool_text, _is_records)
+        patches.runs.apply(patches.langgraph_tool_calls, invoke_in_order, invoke_as_tasks)
         config = {
             **config,
             "configurable": _configurable(self._settings, msg) | config["configurable"],
@@ -395,7 +397,7 @@ class WrittenProgram:
         """Return whether a step only asks a prebuilt agent's model, or has a retry policy."""
         if (node := self.graph.nodes.get(step)) is None:
             return False
-        function = getattr(node.bound, "func", None)
+        function = getattr(_runnable_of(node), "func", None)
         return bool(node.retry_policy) or getattr(function, "__qualname__", "") in _MODEL_STEPS
 
     def _context(self, msg: Message) -> Any:
@@ -563,11 +565,16 @@ def _is_blank(turn: Any) -> bool:
     return False
 
 
+def _runnable_of(node: Any) -> Any:
+    """Return a step without its fallbacks, whose wrapper cannot forward a ToolNode's methods."""
+    return getattr(node.bound, "runnable", node.bound)
+
+
 def _calls_interrupt(graph: Pregel[Any, Any, Any, Any]) -> bool:
     """Return whether the function of a node, or of a tool of one, names ``interrupt``."""
     for node in graph.nodes.values():
-        tools = getattr(node.bound, "tools_by_name", {}).values()
-        for runnable in (node.bound, *tools):
+        step = _runnable_of(node)
+        for runnable in (step, *getattr(step, "tools_by_name", {}).values()):
             for name in ("func", "afunc", "coroutine"):
                 code = getattr(getattr(runnable, name, None), "__code__", None)
                 if code is not None and "interrupt" in code.co_names:
