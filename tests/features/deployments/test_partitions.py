@@ -11,6 +11,7 @@ from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.toolkit.distribution.placement import Placement
 from vgd_kernel.toolkit.distribution.wires import WIRE_OUT
+from vgd_kernel.toolkit.llm.outside_text import STAND_IN
 
 TAB = {"id": "t", "type": "tab", "label": "Line"}
 EDGE = {"placement": {"labels": {"site": "plant"}}}
@@ -240,3 +241,11 @@ def test_every_wire_is_led_to_its_end_once(shape):
             assert sorted(reached) == sorted(before["wires"][0])
     assert sorted(homes) == sorted(ids)
     assert all(a.name != b.name for a, b in pairwise(found.partitions))
+
+
+def test_a_partition_knows_which_of_its_agents_follow_outside_text():
+    entries = [TAB, node("load", "step", type="load", edge=True), node("step", "next", edge=True)]
+    entries += [node("next", "agent"), node("agent", type="agent")]
+    entries += [node("typed", "other", edge=True), node("other", type="agent")]
+    (part,) = (each for each in cut(entries, Placement()).partitions if each.name == "main")
+    assert [e["wires"] for e in part.entries if e["id"].startswith(STAND_IN)] == [[["next"]]]

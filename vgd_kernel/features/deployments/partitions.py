@@ -123,6 +123,8 @@ def cut(entries: Iterable[Entry], outermost: Placement) -> Cut:
         partitions.append(Partition(name, _resolved(placement, near, name), [*own, *hidden]))
     if needs_copy_ids(listed) and (forks := find_forks(expand(listed).nodes)):
         partitions = _with_forks(partitions, forks)
+    if any(has_role(entry, "calls tools") for entry in listed):
+        partitions = _with_outside_text(partitions, listed, wires.crossings)
     _check_waiting(document, wires.crossings)
     _check_forms(document, wires.crossings)
     return Cut(tuple(partitions), tuple(_with_loops(wires.crossings)))
@@ -131,6 +133,24 @@ def cut(entries: Iterable[Entry], outermost: Placement) -> Cut:
 def _with_forks(partitions: Sequence[Partition], forks: Forks) -> list[Partition]:
     """Add the forks of the whole flow, since no partition sees a fork and all that follows it."""
     return [Partition(it.name, it.placement, [*it.entries, forks.entry()]) for it in partitions]
+
+
+def _with_outside_text(
+    partitions: Sequence[Partition], entries: Sequence[Entry], crossings: Sequence[Crossing]
+) -> list[Partition]:
+    """Show each partition where outside text enters it, since its agents see only their own run."""
+    from vgd_kernel.toolkit.llm.outside_text import STAND_IN, after_outside_text
+
+    nodes = expand(entries).nodes
+    reached = after_outside_text(nodes)
+    stand_ins: dict[str, list[Entry]] = {each.name: [] for each in partitions}
+    for crossing in crossings:
+        if targets := [id for id in crossing.targets if id in reached]:
+            place = {"z": nodes[targets[0]].get("z", ""), "wires": [targets]}
+            stand_ins[crossing.to].append(
+                {"id": STAND_IN + crossing.id, "type": "junction"} | place
+            )
+    return [replace(each, entries=[*each.entries, *stand_ins[each.name]]) for each in partitions]
 
 
 def _check_waiting(document: FlowDocument, crossings: Sequence[Crossing]) -> None:

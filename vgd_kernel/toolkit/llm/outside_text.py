@@ -1,33 +1,64 @@
-"""Finds out whether a message comes from *load* or *retrieve*, after it has lost their mark."""
+"""Finds the nodes that get text from *load* or *retrieve*, even if a step drops its mark."""
 
-from collections import deque
+from collections.abc import Collection, Iterable, Mapping
+from typing import Any
 
-from vgd_kernel.model import Context, Message
-from vgd_kernel.model.document.wiring import Wiring
+from vgd_kernel.model import Context
+from vgd_kernel.model.document.wiring import Wiring, wires_of
+from vgd_kernel.model.registry import has_role
 from vgd_kernel.toolkit.runtime.platform_context import observer_context, platform
 
-_recent_ids: deque[object] = deque(maxlen=1000)
-"""The IDs of the latest marked messages. A message that code builds anew inherits the ID."""
+STAND_IN = "outside-text:"
+"""The ID prefix of a junction that stands for such a node on another worker."""
 
 
-def marked(msg: Message) -> Message:
-    """Return a message that is marked as outside text."""
-    _recent_ids.append(msg.get("_msgid"))
-    return msg | {"untrusted": True}
+def gets_outside_text(ctx: Context) -> bool:
+    """Return whether a running node is downstream of outside text."""
+    readers, wires, calls = _running_flow(ctx)
+    return ctx.id in _downstream(readers, wires, calls)
 
 
-def outside_source(ctx: Context, msg: Message) -> str:
-    """Return the label of the node whose text reaches this node in a message, or "".
+def leads_to_outside_text(ctx: Context) -> bool:
+    """Return whether the nodes that a running node sends to, or those they call, read such text."""
+    readers, wires, calls = _running_flow(ctx)
+    return not readers.isdisjoint(Wiring(wires + calls).downstream([ctx.id]))
 
-    If other routes lead here too, only the message's ID can tell which one it has taken.
-    """
+
+def after_outside_text(nodes: Mapping[str, Mapping[str, Any]]) -> set[str]:
+    """Return the IDs of the nodes of an expanded flow that are downstream of outside text."""
+    readers = {id for id, entry in nodes.items() if has_role(entry, "outside text")}
+    wires = [(id, target) for id, entry in nodes.items() for _, target in wires_of(entry)]
+    calls = [(id, callee) for id, entry in nodes.items() for callee in _callees(entry)]
+    return _downstream(readers, wires, calls)
+
+
+_Edges = list[tuple[str, str]]
+
+
+def _running_flow(ctx: Context) -> tuple[set[str], _Edges, _Edges]:
     run, configs = platform(ctx), observer_context(ctx).configs()
-    readers = {id for id, node in configs.items() if "outside text" in node.spec.roles}
+    readers = {
+        id
+        for id, node in configs.items()
+        if "outside text" in node.spec.roles or id.startswith(STAND_IN)
+    }
     if not readers:
-        return ""
-    wiring = Wiring((id, receiver) for id in configs for receiver, _ in run.receivers(id))
-    route = wiring.upstream([ctx.id], until=readers)
-    has_other_source = any(not wiring.senders(id) and id not in readers for id in route)
-    if has_other_source and msg.get("_msgid") not in _recent_ids:
-        return ""
-    return next((run.label_of(id) for id in route if id in readers), "")
+        return readers, [], []
+    wires = [(id, receiver) for id in configs for receiver, _ in run.receivers(id)]
+    entries = {id: {**vars(node), "type": node.spec.type} for id, node in configs.items()}
+    return readers, wires, [(id, each) for id in entries for each in _callees(entries[id])]
+
+
+def _callees(entry: Mapping[str, Any]) -> Iterable[str]:
+    if entry["type"] == "link call":
+        return map(str, entry.get("links") or ())
+    return map(str, entry.get("tools") or ()) if has_role(entry, "calls tools") else ()
+
+
+def _downstream(readers: Collection[str], wires: _Edges, calls: _Edges) -> set[str]:
+    """Follow wires and calls. A caller passes on what the nodes that it calls have read."""
+    wiring = Wiring(wires + calls)
+    before_readers = set(wiring.upstream(readers))
+    callers = {caller for caller, callee in calls if callee in before_readers}
+    receivers = [receiver for sender, receiver in wires if sender in callers]
+    return set(wiring.downstream([*readers, *receivers]))

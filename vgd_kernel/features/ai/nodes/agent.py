@@ -1,6 +1,7 @@
 """The agent node and its loop: model requests, tool calls, approvals and loop detection."""
 
 import asyncio
+import hashlib
 from collections.abc import Mapping
 from contextlib import ExitStack, suppress
 from dataclasses import asdict, dataclass, field, replace
@@ -28,9 +29,10 @@ from vgd_kernel.model import Context, Message, NodeSpec, Receive, clone, clone_v
 from vgd_kernel.model.errors import CallError, FlowError, PeerError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.message import copy_id
 from vgd_kernel.system.json_schema import parse_schema, schema_validator
 from vgd_kernel.system.tasks import cancel_and_wait
-from vgd_kernel.toolkit.llm.outside_text import outside_source
+from vgd_kernel.toolkit.llm.outside_text import gets_outside_text
 from vgd_kernel.toolkit.llm.questions import DURABLE_PREFIX, QUESTION, Question
 from vgd_kernel.toolkit.llm.schemas import Property, check_rows, object_schema, rows_form
 from vgd_kernel.toolkit.llm.sessions import MAX_SESSIONS, Sessions, session_of
@@ -55,6 +57,12 @@ _APPROVED = f"{DURABLE_PREFIX}approved:"
 
 _RESET = f"{DURABLE_PREFIX}reset:"
 """State key prefix of a session that was reset; the value is its new ID for remote agents."""
+
+_FAILED = f"{DURABLE_PREFIX}failed:"
+"""State key prefix of a message that failed after a tool had acted; the value is its `Progress`."""
+
+MAX_FAILED = 1000
+"""Such messages that one agent remembers; most are never sent again if a catch node gets them."""
 
 Call = dict[str, Any]
 """``id``, ``name`` and ``args``; ``malformed`` has the arguments' text when it is not JSON."""
@@ -102,8 +110,11 @@ class Agent(NodeWithCredentials):
     also for functions; set the **Effect** of the *tool* node to change it. Approval is given like
     the answer to an *ask a person* node: in the chat, on the canvas, with `run.answer`, or over
     HTTP at a path, with the **token** if one is set. Like such a question, it survives restarts.
-    A step that builds a new message drops those properties, so select **Treat all input as outside
-    text** after *load* or *retrieve*, and for email or web pages.
+    All input of an agent downstream of *load* or *retrieve* counts as such text, unless
+    `msg.untrusted` is false. For email or web pages, select **Treat all input as outside text**.
+
+    **After a failure**, a message that is retried or resent unchanged continues after its finished
+    calls, if a tool that makes changes was among them. The agent remembers 1,000 such messages.
 
     The agent fails, with the `msg.error.code` `circling`, when it reaches **Maximum steps**, or
     when the same call has had the same outcome three times with nothing new in between.
@@ -216,6 +227,7 @@ class Progress:
         sources: What tools have returned of them.
         steps: Answers of the model so far.
         passed: Names of the properties that its calls carry.
+        has_acted: A tool that is not read-only has been called.
     """
 
     id: str
@@ -226,6 +238,23 @@ class Progress:
     sources: list[Any] = field(default_factory=list)
     steps: int = 0
     passed: list[str] = field(default_factory=list)
+    has_acted: bool = False
+
+    def take_over(self, failed: dict[str, Any]) -> None:
+        """Continue after the calls of a failed attempt, with today's instructions and limits."""
+        self.pending, self.records = failed["pending"], failed["records"]
+        self.sources, self.has_acted = failed["sources"], True
+        turns = failed["exchange"]["turns"]
+        if turns[-1]["role"] == "assistant" and not self.pending:
+            turns.pop()  # an answer that could not be used
+        self.exchange.turns = turns
+        self.exchange.is_untrusted |= failed["exchange"]["is_untrusted"]
+
+
+def _failure_key(msg: Message, exchange: Exchange) -> str:
+    """Return the state key of a question. Its ID is not enough: a node's outputs may share one."""
+    question = ascii([copy_id(msg), session_of(msg), msg.get("caller"), exchange.turns[0]])
+    return _FAILED + hashlib.sha256(question.encode()).hexdigest()
 
 
 class AgentLoop:
@@ -242,7 +271,6 @@ class AgentLoop:
                 + as_text(self._schema)
             )
         self._warned: set[tuple[str, str]] = set()
-        self._has_warned_of_mark = False
         self._unavailable: dict[str, CallError] = {}
         self._sessions = Sessions(ctx, config.memory)
         self._streams: dict[str, Pieces] = {}  # open while a person decides, by progress
@@ -275,8 +303,14 @@ class AgentLoop:
             if exchange is None:
                 return None
             exchange.is_untrusted |= self._config.untrusted
-            trace = TraceContext.of(msg).headers()
-            return await self._run(msg, Progress(self._ctx.new_id(), exchange, trace))
+            if not exchange.is_untrusted and msg.get("untrusted") is not False:
+                exchange.is_untrusted = gets_outside_text(self._ctx)
+            progress = Progress(self._ctx.new_id(), exchange, TraceContext.of(msg).headers())
+            if earlier := self._ctx.state.get(_failure_key(msg, exchange)):
+                progress.take_over(clone_value(earlier))
+                names = ", ".join(record["name"] for record in progress.records)
+                self._ctx.log(f"Continuing after the calls that had finished: {names}.", msg=msg)
+            return await self._run(msg, progress)
 
     async def _resume(self, question: Question, answer: Any) -> None:
         held, key = clone_value(question.held), _APPROVED + question.id
@@ -292,14 +326,33 @@ class AgentLoop:
     async def _run(
         self, msg: Message, progress: Progress, decision: tuple[str, bool] | None = None
     ) -> Message | None:
+        """Work on a question. If that fails, keep the calls that a repeat must not make again."""
+        state, key = self._ctx.state, _failure_key(msg, progress.exchange)
+        try:
+            answer = await self._loop(msg, progress, decision)
+        except Exception:
+            if progress.has_acted:
+                state.pop(key, None)
+                state[key] = asdict(progress)
+                stale = [each for each in state if each.startswith(_FAILED)][:-MAX_FAILED]
+                for each in stale:
+                    del state[each]
+                await self._ctx.persist(key, *stale)
+            raise
+        if answer is not None:
+            state.pop(key, None)
+        return answer
+
+    async def _loop(
+        self, msg: Message, progress: Progress, decision: tuple[str, bool] | None
+    ) -> Message | None:
         ctx, exchange = self._ctx, progress.exchange
         pieces = self._streams.pop(progress.id, None) or ctx.pieces(msg, send=self._config.stream)
         with ExitStack() as stack:
             stack.enter_context(pieces)
             tools, context = await self._tools_for(msg, progress)
-            if not exchange.is_untrusted:
-                self._warn_of_lost_mark(msg, tools)
             if decision is not None:
+                progress.has_acted |= decision[1]
                 outcome = await self._decided(progress, tools, context, *decision)
                 self._record(msg, progress, outcome, pieces)
             while True:
@@ -318,29 +371,14 @@ class AgentLoop:
                 ]
                 if not progress.pending:
                     break
+            value = await self._structured(exchange, reply.text)
             msg["tools"] = progress.records
             if progress.sources:
                 msg["sources"] = [*sources_of(msg), *progress.sources]
-            value = await self._structured(exchange, reply.text)
             answer = await exchange.end(ctx, msg, reply, self._sessions, pieces, value)
             if (waiting := len(self._people.open())) or self._unavailable:
                 self._show_waiting(waiting)
             return answer
-
-    def _warn_of_lost_mark(self, msg: Message, tools: Mapping[str, Tool]) -> None:
-        """Warn once. Asking for approval instead would stall agents that run unattended."""
-        is_cleared_on_purpose = msg.get("untrusted") is False
-        names = [name for name, tool in tools.items() if tool.effect == "changes"]
-        if self._has_warned_of_mark or is_cleared_on_purpose or not names:
-            return
-        if source := outside_source(self._ctx, msg):
-            self._has_warned_of_mark = True
-            text = (
-                f'A step has dropped msg.untrusted from the text of "{source}", so these tools run '
-                f'without approval: {", ".join(names)}. Select "Treat all input as outside text" '
-                "(untrusted=True) on the agent, or set msg.untrusted to false to trust the text."
-            )
-            self._ctx.log(text, level="warn")
 
     async def _structured(self, exchange: Exchange, answer: str) -> Any:
         """Return the answer as an object of the schema; None without a schema.
@@ -417,10 +455,11 @@ class AgentLoop:
             )
             for call in calls:
                 pieces.add(shown(call), "tool")
-            if not objection(calls[0], tools) and (
-                text := approval_question(tools[calls[0]["name"]], is_untrusted=is_untrusted)
-            ):
-                return text
+            if not objection(calls[0], tools):
+                tool = tools[calls[0]["name"]]
+                if text := approval_question(tool, is_untrusted=is_untrusted):
+                    return text
+                progress.has_acted |= tool.effect != "reads"
             tasks = [
                 asyncio.ensure_future(
                     make_call(self._ctx, call, tools, context, is_untrusted=is_untrusted)

@@ -20,6 +20,7 @@ from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.function_node import AWAITED, FunctionNode
 from vgd_kernel.system.json_schema import parse_schema
+from vgd_kernel.toolkit.llm.outside_text import leads_to_outside_text
 from vgd_kernel.toolkit.llm.schemas import Property, check_rows, rows_form
 from vgd_kernel.toolkit.llm.streaming import piece_of
 from vgd_kernel.toolkit.llm.tools import (
@@ -63,9 +64,9 @@ class Tool(Node):
     **Pass to tools** in the agent.
 
     **Effect**: a tool that *makes changes* requires approval once retrieved text has entered the
-    conversation, because such text can contain injected instructions. Results with `msg.sources`
-    count as retrieved text; select **Returns untrusted text** for web pages, email and similar
-    content.
+    conversation, because such text can contain injected instructions. Results with `msg.sources`,
+    and those of a tool with a *load* or *retrieve* node, count as retrieved text; select **Returns
+    untrusted text** for web pages, email and similar content.
     """
 
     spec = NodeSpec(
@@ -224,6 +225,8 @@ class WiredTool:
             ctx.cancel(call)
             raise ToolFailedError(f'The tool "{name}" failed: {outcome}', usage)
         is_outside = self._config.untrusted or is_untrusted(outcome)
+        if not is_outside and outcome.get("untrusted") is not False:
+            is_outside = leads_to_outside_text(ctx)
         images = outcome.get("images") or []
         images = images if isinstance(images, (list, tuple)) else [images]
         value = outcome.get("payload")

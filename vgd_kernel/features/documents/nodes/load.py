@@ -26,7 +26,6 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.node import FindService
 from vgd_kernel.system.encodings import describe_assumption
-from vgd_kernel.toolkit.llm.outside_text import marked
 from vgd_kernel.toolkit.runtime.append_log import recorder_of
 from vgd_kernel.toolkit.runtime.folders import Input, absolute_file, inputs_named
 from vgd_kernel.toolkit.security.guard import Reach, guard_of, hosts_named
@@ -196,7 +195,7 @@ class LoadHandler:
             loaded = {"id": id, "are_files": bool(plan.path), **last}
             if documents:
                 loaded["source"] = documents[0]["metadata"]["source"]
-            return marked(result | {"payload": documents, "loaded": loaded})
+            return result | {"payload": documents, "loaded": loaded, "untrusted": True}
 
         for number, item in enumerate(plan.items, 1):
             status = f"{number:,} of {len(plan.items):,}: {item.name}"

@@ -49,7 +49,6 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.node import FindService
-from vgd_kernel.toolkit.llm.outside_text import marked
 from vgd_kernel.toolkit.security.guard import Reach
 
 MAX_QUESTIONS = 10_000
@@ -200,7 +199,7 @@ class Retriever:
         if isinstance(payload, Mapping):
             msg["case"] = payload
         msg.pop("vector", None)  # it belongs to a payload that is gone
-        return marked(msg | {"payload": passages, "sources": clone_value(passages)})
+        return msg | {"payload": passages, "sources": clone_value(passages), "untrusted": True}
 
     async def _search(self, msg: Message, query: dict[str, Any], count: int) -> list[Document]:
         filters = [each for each in (self._filter, msg.get("filter")) if each not in (None, {})]
