@@ -36,6 +36,8 @@ HAS_KERNEL_SANDBOX = CAN_FORK and sys.platform == "linux"
 HAS_ELF_LIBRARIES = sys.platform == "linux"
 """Whether shared libraries have the format and the C++ names of Linux."""
 
+HAS_POSIX_SHELL = sys.platform != "win32"
+
 HAS_UNIX_SOCKETS = sys.platform != "win32"
 
 HAS_USER_IDS = hasattr(os, "getuid")

@@ -112,7 +112,7 @@ async def test_python_and_the_palette_quote_and_the_form_shows_an_older_node_as_
 
 
 async def test_the_shell_of_windows_gets_only_what_it_leaves_alone(monkeypatch) -> None:
-    monkeypatch.setattr(exec, "PLATFORM", "win32")
+    monkeypatch.setattr(exec, "HAS_POSIX_SHELL", False)
     assert exec._shell_argument("a & b\\") == '"a & b\\\\"'
     with pytest.raises(exec.ExpressionError, match="uses no shell"):
         exec._shell_argument('" & dir')

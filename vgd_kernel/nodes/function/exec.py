@@ -25,7 +25,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, NumberText, PathText, Text, number
 from vgd_kernel.model.form import hint
-from vgd_kernel.system.host import PLATFORM
+from vgd_kernel.system.host import HAS_POSIX_SHELL
 from vgd_kernel.system.process import PIPE, Process, signal_name, signal_program, start
 from vgd_kernel.toolkit.js.text import readable
 from vgd_kernel.toolkit.js.values import to_text
@@ -276,7 +276,7 @@ class Commands:
 
 def _shell_argument(text: str) -> str:
     """Return the word that this system's shell passes to a program as ``text``."""
-    if PLATFORM != "win32":
+    if HAS_POSIX_SHELL:
         return shlex.quote(text)
     if not set(text).isdisjoint('"%\r\n'):  # cmd.exe interprets these even between quotes
         raise ExpressionError(
