@@ -67,7 +67,7 @@ class Files:
         for path in strays:
             with suppress(OSError):
                 os.remove(path)
-        return sorted(os.path.relpath(path, self._scratch) for path in strays)
+        return sorted(path.removeprefix(f"{self._scratch}/") for path in strays)
 
     def _name(self, path: Any) -> str:
         """Return the path to request from the platform; empty for a worker-local file."""
