@@ -41,6 +41,7 @@ class Break(NamedTuple):
 BREAKS: list[Break] = [
     Break("1_start/5_problems.ipynb", 'col("units").sum()', 'col("units").number(strict=False).sum()', "`number(strict=False)`"),
     Break("reference/tables.md", "summed = amounts.", 'summed = amounts.filter_rows(col("amount") != "open").', "a cell that it cannot read"),
+    Break("reference/python-environments.md", "assert page.version", "page.flow.run(wait=True); assert page.version", "`flow.run(wait=True)` to update"),
 ]
 # fmt: on
 

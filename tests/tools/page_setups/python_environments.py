@@ -18,6 +18,7 @@ def prepare(scene):
 
 def check(page):
     assert page.flow.install_packages() == {"pyserial": "3.5"}
+    page.flow.run(wait=True)  # the last example has changed the step's environment
     assert page.version.output() == "3.5"
     run = page.job.status()["last_run"]
     assert run["state"] == "succeeded", run["error"]
