@@ -121,6 +121,7 @@ _YS = st.sampled_from([-70, 60, 60.0, 130, 199.5, 200, 270, 400])
 
 def _first_free_row(flow: Flow, x: float, y: float, type: str) -> float:
     """Test every node for every row."""
+    first_y = y
 
     def is_covered(picture: dict, other: dict) -> bool:
         across, down = other["x"] - picture["x"], other["y"] - picture["y"]
@@ -130,7 +131,8 @@ def _first_free_row(flow: Flow, x: float, y: float, type: str) -> float:
         down = new["y"] - old["y"]
         is_on_links = old["type"] == "notebook" and 0 < down <= 70
         is_close = abs(new["x"] - old["x"]) < 105 and (abs(down) < 35 or is_on_links)
-        return is_close or is_covered(new, old) or is_covered(old, new)
+        is_beside = new["y"] != first_y and abs(new["x"] - old["x"]) <= 210 and abs(down) < 35
+        return is_close or is_beside or is_covered(new, old) or is_covered(old, new)
 
     while any(collide({"x": x, "y": y, "type": type}, old) for old in flow if "x" in old):
         y += STEP_Y
@@ -152,6 +154,15 @@ def test_a_flow_finds_the_first_free_row_after_any_edits(edits: list[tuple]) -> 
             flow.remove(ids[len(ids) // 2])
         else:
             flow.update(ids[len(ids) // 2], {"y": y} if action else {"type": type})
+
+
+def test_a_new_source_is_not_placed_before_the_branch_of_another() -> None:
+    flow = Flow()
+    alarm = flow.http_in("/alarm")
+    alarm.debug()
+    branch = alarm.debug()
+    refund = flow.http_in("/refund")
+    assert refund.entry["y"] == refund.debug().entry["y"] > branch.entry["y"]
 
 
 def test_a_new_node_gets_the_id_and_the_place_of_a_removed_one() -> None:

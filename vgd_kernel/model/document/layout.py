@@ -104,9 +104,13 @@ class Spots:
         draws = displays(type)
         search = x, repr(y), draws  # 60 and 60.0 differ in a flow file
 
+        first_y = y
+
         def is_taken(other: _Spot) -> bool:
             across, down = x - other[0], y - other[1]
-            if abs(across) < STEP_X / 2 and abs(down) < STEP_Y / 2:
+            # in a lower row, a neighbor would look as if it were wired to the node
+            is_neighbor = y != first_y and abs(across) <= STEP_X
+            if (is_neighbor or abs(across) < STEP_X / 2) and abs(down) < STEP_Y / 2:
                 return True
             if other[2] == "notebook" and abs(across) < STEP_X / 2 and 0 < down <= STEP_Y:
                 return True  # its links are there
