@@ -122,3 +122,31 @@ def test_a_flow_of_node_red_leaves_the_request_open(post):
         assert post(1).status_code == 200
         with pytest.raises(requests.Timeout):
             post(-1, timeout_s=0.2)
+
+
+FAILS = "msg['payload'] = 1 / msg['payload']\nreturn msg"
+
+
+def test_a_request_whose_step_fails_gets_500_without_the_error(post):
+    flow = Flow()
+    webhook(flow).python(code=FAILS).http_response()
+    with flow.run():
+        assert [post(value).status_code for value in (1, 0, 1)] == [200, 500, 200]
+        assert "division" not in post(0).text
+
+
+def test_a_catch_node_responds_to_a_failed_request(post):
+    flow = Flow()
+    webhook(flow).python(code=FAILS).http_response()
+    flow.catch().delay(0.05).change(payload="sorry").http_response()
+    with flow.run():
+        assert post(0).text == "sorry"
+
+
+def test_a_failure_on_a_side_branch_leaves_the_response_alone(post):
+    flow = Flow()
+    request = webhook(flow)
+    request.python(code=FAILS).debug()
+    request.delay(0.05).change(payload="fine").http_response()
+    with flow.run():
+        assert post(0).text == "fine"

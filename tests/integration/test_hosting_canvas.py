@@ -10,7 +10,9 @@ from typing import Any
 
 import pytest
 from patience import PATIENCE_S
+from waiting import wait_until
 
+from vgd_kernel.model.errors import ServerError
 from vgd_kernel.notebook import server
 from vgd_kernel.notebook.flow import Flow
 from vgd_kernel.services.client import Client
@@ -131,3 +133,45 @@ def test_a_canvas_deploys_schedules_and_shows_what_became_of_it(client: Client) 
     naming = Browser(Flow.load("plant.flow.json")).ask("hosting.naming")
     assert naming == {"name": "north", "isDeployed": True, "taken": ["north"]}
     assert not Browser(Flow("other")).ask("hosting.naming")["isDeployed"]
+
+
+def test_a_canvas_asks_before_it_discards_questions_and_a_program_is_warned(
+    client: Client, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def paying(name: str) -> Flow:
+        flow = Flow("pay")
+        flow.inject(name="start").ask_a_person("Pay?", name=name)
+        return flow
+
+    def ask_once() -> None:
+        deployment.wait().send("start", 1)
+        wait_until(deployment.questions)
+
+    # 1. Python goes ahead, and says so
+    deployment = paying("clerk").deploy()
+    ask_once()
+    paying("accountant").deploy()
+    assert '1 open question of "clerk" to the dead-letter queue' in caplog.text
+
+    # 2. the canvas asks first
+    ask_once()
+    browser = Browser(paying("owner"))
+    browser.command("deploy")
+    assert "1 open question" in browser.wait(lambda frame: frame["kind"] == "consent")["message"]
+    assert deployment.status()["revision"] == 2
+    browser.command("deploy", confirmed=True)
+    browser.state("Running · revision 3")
+    wait_until(lambda: len(client.set_aside("pay")) == 2)
+
+    # 3. a revision that was rolled back needs an argument
+    deployment.rollback(2)
+    with pytest.raises(ServerError, match=r"confirm=\['rejected'\]"):
+        paying("owner").deploy()
+    deployment.rollback(3, confirm="rejected")
+
+    # 4. without its server, nothing is known
+    browser.state("Running · revision 5")
+    monkeypatch.setattr(Client, "has_ended", False)  # or a private one would start
+    client._server.close()
+    assert browser.state("Unknown")["waits"]
+    browser.widget.close()

@@ -18,7 +18,7 @@ def deploy(score, rollout={"strategy": "judged", "duration_s": 3600}):
     flow = vgd.Flow("quality")
     scored = flow.inject(repeat=0.02).python(f"import os\\nreturn {{'payload': {score}}}")
     scored.fitness("payload", measure="value", limit=0.9).debug()
-    return flow.deploy(rollout=rollout, wait_s=120)
+    return flow.deploy("quality", rollout=rollout, wait_s=120)
 """
 
 FOLLOWED = """

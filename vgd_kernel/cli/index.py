@@ -13,6 +13,7 @@ COMMANDS: dict[str, tuple[str, str] | None] = {
     'vgd_kernel.features.deployments.cli.ca': ('ca', 'manage certificates and join tokens for other machines'),
     'vgd_kernel.cli.check': ('check', 'validate a flow file (exit code 0: valid or only warnings, 1: errors, 2: not a flow)'),
     'vgd_kernel.cli.completion': ('completion', 'print a script for Tab completion in bash, zsh or fish'),
+    'vgd_kernel.features.deployments.cli.confirmation': None,
     'vgd_kernel.features.jobs.cli.data': ('data', 'show the files and tables that jobs read and write, and bring stale ones up to date'),
     'vgd_kernel.features.deployments.cli.deploy': ('deploy', 'deploy a flow file as a new revision that keeps running on a worker'),
     'vgd_kernel.features.devices.cli.device': ('device', 'list and manage devices: labels, logs, restart and removal'),

@@ -277,7 +277,10 @@ class ServerError(PeerError):
     Attributes:
         status: The HTTP status code, or 0 if there was no response.
         is_absent: No server is running, and none was named.
+        problems: The ``problems`` in the server's response, such as its invalid fields.
     """
+
+    problems: Iterable[Mapping[str, Any]] = ()
 
     def __init__(self, text: str, *, status: int = 0, is_absent: bool = False) -> None:
         super().__init__(text)

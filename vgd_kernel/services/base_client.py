@@ -344,8 +344,10 @@ def _refusal(url: str, answer: httpx.Response) -> ServerError:
     except ValueError:
         data = None
     if isinstance(data, dict) and data.get("reason") and data.get("message"):
-        text = str(data["message"])
-    elif answer.has_redirect_location:
+        error = ServerError(str(data["message"]), status=status)
+        error.problems = data.get("problems", ())
+        return error
+    if answer.has_redirect_location:
         text = (
             f"The server at {url} redirects to {answer.headers['location'].partition('?')[0]} "
             f"(status {status}). Check the scheme and the path of VGD_SERVER_URL, and the token."

@@ -125,6 +125,8 @@ export interface LiveFrame {
   readonly verdict?: Verdict;
   /** By tab; present when it changed, and empty if Python runs all tabs. */
   readonly engines?: ReadonlyMap<string, TabEngine>;
+  /** A deployment has a new revision, so the errors until now are not its own. */
+  readonly revised?: true;
   /** The frame repeats what this view may have seen already. */
   readonly replay: boolean;
 }
@@ -222,6 +224,7 @@ export function parseFrame(data: unknown): Frame | null {
         ...('debugger' in data ? { debugger: parseDebugger(data['debugger']) } : {}),
         ...(isObject(data['engines']) ? { engines: parseEngines(data['engines']) } : {}),
         ...(isObject(data['verdict']) ? { verdict: parseVerdict(data['verdict']) } : {}),
+        ...(data['revised'] === true ? { revised: true } : {}),
         replay: data['replay'] === true
       };
     case 'state':

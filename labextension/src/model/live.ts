@@ -359,6 +359,7 @@ export class Live implements LiveStore {
   };
 
   private takeLive(frame: LiveFrame): void {
+    if (frame.revised) for (const id of this.failed.keys()) this.setFailure(id, null);
     for (const [id, node] of Object.entries(frame.nodes)) {
       const before = this.node(id);
       const now = { ...before, ...node };

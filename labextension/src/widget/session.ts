@@ -102,6 +102,14 @@ export class FlowSession {
           this.notify();
           return;
         }
+        if (isObject(message) && message['kind'] === 'consent') {
+          this.live.say('warn', String(message['message']), {
+            label: 'Deploy anyway',
+            run: () => {
+              this.command('deploy', { confirmed: true });
+            }
+          });
+        }
         const frame = parseFrame(message);
         if (frame) this.live.take(frame);
       },

@@ -75,7 +75,8 @@ async def test_a_count_continues_in_another_part_and_after_a_rollback(site, scop
     assert "warnings" not in await site.service.rollback("f", 1)
     assert await site.answer() == 3
     await site.service.set_desired("f", running=False)
-    assert await site.deploy(far(node)) == []
+    (warning,) = await site.deploy(far(node))
+    assert warning.startswith("This installs revision 2 again")
     assert await site.answer() == 4
 
 

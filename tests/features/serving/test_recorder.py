@@ -13,6 +13,7 @@ from waiting import until
 import vgd_kernel as vgd
 from vgd_kernel.cli.main import main
 from vgd_kernel.equipment import runtime_services
+from vgd_kernel.features.deployments.consents import ConsentError
 from vgd_kernel.features.deployments.rollouts import service as rollouts
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.rollouts.stages import prepare, promote
@@ -71,7 +72,7 @@ class Site(DeploymentSite):
         (self.folder / "grade.py").write_text(f"def predict(row):\n    return {self.added}\n")
         return self.models.add("grade.py", "grade").version
 
-    async def deploy(self, strategy="at-once", *, placement=ON_EACH, version=0):
+    async def deploy(self, strategy="at-once", *, placement=ON_EACH, version=0, **options):
         ask = {"id": "ask", "type": "predict", "model": "grade", "version": version}
         log = {"id": "log", "type": "file", "filename": "LOG", "filenameType": "env"}
         flow = [
@@ -80,7 +81,7 @@ class Site(DeploymentSite):
             {**log, "appendNewline": True, "overwriteFile": "false"},
         ]
         plan = RolloutPlan(strategy=strategy, duration_s=0 if strategy == "at-once" else HOUR_S)
-        return await self.service.put("grading", flow, placement=placement, rollout=plan)
+        return await self.service.put("grading", flow, placement=placement, rollout=plan, **options)
 
     @property
     def status(self):
@@ -212,7 +213,7 @@ async def test_shared_workers_follow_the_registry_except_in_a_rollout(site, keep
     await site.runs(a=3 if keep else 1, b=3 if keep else 1)
     assert ("A rollback holds version 1" in site.status["verdict"]) != keep
     epochs = [copy.epoch for copy in site.service.controller.machine.items["grading"].wanted()]
-    site.models.use("grade", 2)
+    site.models.use("grade", 2, confirm="rejected")
     await site.runs(a=2, b=2)
     assert site.status["reason"] == ""
     assert epochs == [it.epoch for it in site.service.controller.machine.items["grading"].wanted()]
@@ -253,16 +254,20 @@ async def test_a_choice_during_a_rollout_applies_when_that_has_passed(site):
     await site.runs(a=3, b=3)
 
 
-async def test_deploying_or_starting_a_rejected_version_warns_once(site):
+async def test_a_rejected_version_is_installed_again_only_with_consent(site):
     await site.deploy()
     site.add()
     assert "warnings" not in await site.deploy()
     await site.service.rollback("grading", 1)
-    (warning,) = (await site.deploy())["warnings"]
-    assert warning.startswith("Version 2 of model grade was rolled back before")
+    with pytest.raises(ConsentError, match="Version 2 of model grade was rolled back before"):
+        await site.deploy(confirm=())
+    with pytest.raises(ConsentError, match="has rolled back version 2 of model grade"):
+        site.models.use("grade", 2)
+    assert "rolled back before" in (await site.deploy(confirm=["rejected"]))["warnings"][0]
     assert "warnings" not in await site.deploy()
     await site.service.rollback("grading", 1)
-    assert (await site.service.set_desired("grading", running=True))["warnings"] == [warning]
+    (warning,) = (await site.service.set_desired("grading", running=True))["warnings"]
+    assert "so the deployment keeps version 1 of model grade" in warning
 
 
 async def test_a_revision_without_a_record_gets_the_active_version(site):

@@ -8,11 +8,15 @@ stores ``msg.res``, so a message that reaches one is forgotten and its caller wa
 
 Ports are observed only while a message is followed, and none is followed unless it can reach
 such an end. Other flows pay one lookup for each call, and nothing for a hop.
+
+An HTTP request also ends, with the status 500, at an error that nothing handles.
 """
 
 import asyncio
 from collections.abc import Callable, Container, Sequence
+from contextlib import suppress
 from functools import partial
+from itertools import chain
 from typing import Protocol
 
 from vgd_kernel._dataclasses import dataclass
@@ -20,11 +24,14 @@ from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.planning.compile import Plan
 from vgd_kernel.engine.reporting.event_dispatch import Reports
 from vgd_kernel.engine.scheduling.ports import Port
+from vgd_kernel.engine.state.acknowledgements import Custody
 from vgd_kernel.model.catalog.community import Guest
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.document.wiring import reachable
+from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Node
+from vgd_kernel.toolkit.net.http import HttpResponse
 
 MAX_FOLLOWED = 10_000
 """A request that a node drops without a report never ends, so the oldest ones are forgotten."""
@@ -36,6 +43,7 @@ class _Components(Protocol):
     plan: Plan
     nodes: dict[str, RunningNode]
     reports: Reports
+    custody: Custody
 
 
 @dataclass(slots=True)
@@ -94,10 +102,12 @@ class MessageEnds:
             self._plan, self._may_end = self._components.plan, {}
         key = start, is_request
         if key not in self._may_end:
-            configs = (plan.config for plan in self._plan.nodes.values())
-            is_exempt = is_request and all(map(_is_from_node_red, configs))
+            is_exempt = is_request and self._suits_node_red()
             self._may_end[key] = not is_exempt and self._reaches_end(start)
         return self._may_end[key]
+
+    def _suits_node_red(self) -> bool:
+        return all(_is_from_node_red(plan.config) for plan in self._components.plan.nodes.values())
 
     def follow(
         self, msgid: str, start: str, on_end: Callable[[str], None], *, output: str = ""
@@ -176,8 +186,31 @@ class MessageEnds:
     def _failed(
         self, id: str, author: str, error: object, msg: Message | None, is_caught: bool
     ) -> None:
-        if self._trails and isinstance(msg, dict):  # a catch node may respond
+        if not isinstance(msg, dict):
+            return
+        if self._trails:  # a catch node may respond
             self.forget(str(msg.get("_msgid")))
+        response, reports = msg.get("res"), self._components.reports
+        if is_caught or not isinstance(response, HttpResponse) or response.is_answered:
+            return
+        # an outbox sends its message again, and a graph reports the failure of its step
+        is_handled = msg is reports.routing.receipts.kept or author in reports.failing
+        is_exempt = not self._components.custody.is_available and self._suits_node_red()
+        if not (is_handled or is_exempt or self._is_beside_response(id)):
+            # the node may send the message all the same, or a caller may catch the error
+            self._components.custody.after_handled(partial(_answer_failure, response))
+
+    def _is_beside_response(self, id: str) -> bool:
+        """Return whether a node is on a side branch, so that its failure keeps nobody waiting."""
+        plan = self._components.plan
+
+        def types_from(starts: Sequence[str]) -> set[str]:
+            later = reachable(starts, lambda id: chain(*plan.nodes[id].wires))
+            return {plan.nodes[id].builtin_type for id in later}
+
+        if id not in plan.nodes or types_from([id]) & {"http response", "wire out"}:
+            return False
+        return "http response" in types_from(reachable([id], lambda id: plan.senders.get(id, ())))
 
     def _passes_once(self, id: str) -> bool:
         node = self._components.nodes.get(id)
@@ -199,6 +232,11 @@ class MessageEnds:
         if any(plan.traits.may_not_match for plan in plans):
             return True
         return not all(wires for id in region for wires in ports(id))
+
+
+def _answer_failure(response: HttpResponse) -> None:
+    with suppress(ThrownError):  # it has been answered meanwhile, or has timed out
+        response.answer(500, [], b"a node of the flow has failed; see the flow's log")
 
 
 def _is_from_node_red(config: Node | None) -> bool:

@@ -20,9 +20,9 @@ from vgd_kernel.model.context import Context, Timer
 from vgd_kernel.model.errors import FlowError, Problem
 from vgd_kernel.model.message import SHARED_KEYS, Message, clone_value
 from vgd_kernel.toolkit.llm.questions import (
-    DURABLE_PREFIX,
     MAX_OPEN,
     QUESTION,
+    QUESTION_KEY,
     AnswerHandler,
     Question,
     UnknownQuestionError,
@@ -34,10 +34,6 @@ from vgd_kernel.toolkit.telemetry.faults import Fault
 
 BACKLOG = 8
 """Messages per concurrency slot that a node buffers before sources wait, so it never starves."""
-
-_KEY = f"{DURABLE_PREFIX}question:"
-"""The prefix of a question's key in the node state. The value has its fields, and later ``answer``.
-"""
 
 
 class Offer(NamedTuple):
@@ -425,9 +421,13 @@ class OpenQuestions:
         self._on_change = on_change
         self._in_graph = 0
         self._open: dict[str, Question] = {}
-        records = [dict(record) for key, record in ctx.state.items() if key.startswith(_KEY)]
+        records = [
+            dict(record) for key, record in ctx.state.items() if key.startswith(QUESTION_KEY)
+        ]
         for record in sorted(records, key=lambda record: record["asked_s"]):
             answers = record.pop("answer", [])
+            if not record.get("graph"):  # a deploy may have given the node another ID
+                record["node"] = ctx.id
             question = Question(**clone_value(record))
             if answers:
                 ctx.spawn(self._resume(question, answers[0]))
@@ -471,9 +471,9 @@ class OpenQuestions:
                 "ask less often."
             )
         record = {**to_record(question), "msg": self._serializable(question.msg)}
-        self._ctx.state[_KEY + question.id] = clone_value(record)
+        self._ctx.state[QUESTION_KEY + question.id] = clone_value(record)
         try:
-            await self._ctx.persist(_KEY + question.id)
+            await self._ctx.persist(QUESTION_KEY + question.id)
         finally:  # show it only after saving, and even if this is canceled
             self._open[question.id] = question
             self._changed(opened=question)
@@ -500,13 +500,13 @@ class OpenQuestions:
         """
         accepted = self._open[id].accept(answer)
         question = self._open.pop(id)
-        self._ctx.state[_KEY + id]["answer"] = [clone_value(accepted)]
+        self._ctx.state[QUESTION_KEY + id]["answer"] = [clone_value(accepted)]
         self._changed()
         self._ctx.spawn(self._resume(question, accepted))  # whether or not the caller waits
-        await self._ctx.persist(_KEY + id)
+        await self._ctx.persist(QUESTION_KEY + id)
 
     async def _resume(self, question: Question, answer: Any) -> None:
-        await self._ctx.persist(_KEY + question.id)
+        await self._ctx.persist(QUESTION_KEY + question.id)
         try:
             with self._commons.cancellable(str(question.msg.get("_msgid", ""))):
                 await self.go_on(question, answer)
@@ -525,7 +525,7 @@ class OpenQuestions:
         questions = [each for each in self._open.values() if each.msg.get("_msgid") == msgid]
         for question in questions:
             del self._open[question.id]
-            del self._ctx.state[_KEY + question.id]
+            del self._ctx.state[QUESTION_KEY + question.id]
             self._ctx.spawn(self._drop(question.id))
             self._changed()
             if self.on_cancel is not None:
@@ -533,8 +533,8 @@ class OpenQuestions:
         return bool(questions)
 
     async def _drop(self, id: str) -> None:
-        self._ctx.state.pop(_KEY + id, None)
-        await self._ctx.persist(_KEY + id)
+        self._ctx.state.pop(QUESTION_KEY + id, None)
+        await self._ctx.persist(QUESTION_KEY + id)
 
     def count_in_graph(self, count: int) -> None:
         """Set how many of this node's open questions are stored by the graph that it is in."""

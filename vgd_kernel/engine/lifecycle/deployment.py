@@ -197,6 +197,7 @@ async def deploy(
         starter.start(starting)
     if stopping:
         custody.end_restart()
+    custody.give_up_discarded()
     return Deployed(
         tuple(node.id for node in stopping), tuple(node.id for node in starting), tuple(rewired)
     )

@@ -92,6 +92,9 @@ class Holdings(Protocol):
     def take_orphans(self) -> list[tuple[str, list[Any]]]:
         """Remove and return the logs that no started node has claimed."""
 
+    def take_discarded(self) -> list[tuple[str, Message]]:
+        """Remove and return the messages that waited in dropped states, each with its node."""
+
 
 @dataclass(slots=True)
 class _Ticket:
@@ -123,6 +126,7 @@ class Custody:
         storage_failure: Returns a clause that says why checkpoints fail; empty if they do not.
         is_repeated: Returns whether a graph gives a node this unfinished message again.
         owner: Returns the node that a queued target belongs to.
+        after_handled: Calls back once the queued messages and their results are handled.
         is_replaying: The messages that were pending at a crash are being delivered again.
         on_replayed: Called when that has ended.
         has_paused_queue: The queue is paused for the replay, and not by a debugger.
@@ -142,7 +146,7 @@ class Custody:
         """Continue from the logs that the run's contexts were restored with."""
         self._holdings, self._nodes, self._queue = holdings, nodes, queue
         self._activity, self._reports, self._clock = activity, reports, clock
-        self.owner, self._after_handled = owner, after_handled
+        self.owner, self.after_handled = owner, after_handled
         logs = holdings.logs
         receipts = next(iter(logs.pop(RECEIPTS, ())), None)
         self.is_on = self.has_stable_ids = receipts is not None
@@ -202,7 +206,7 @@ class Custody:
         self._tickets.append(ticket)
         if self._timer is None and self.checkpoint is not None:
             self._timer = loop.call_later(OVERDUE_S, self._on_timer)
-        self._after_handled(partial(self._pass, (ticket,)), send)
+        self.after_handled(partial(self._pass, (ticket,)), send)
 
     def is_repeat(self, id: str) -> bool:
         """Return whether a message id was delivered recently, and remember it."""
@@ -404,6 +408,12 @@ class Custody:
         self._reports.notify_error(node, node, MessageError(text), msg)
         self._reports.log(self._nodes.get(node), "error", text, msg)
 
+    def give_up_discarded(self) -> None:
+        """Make dead letters of the questions and held messages that a new revision has dropped."""
+        for node, msg in self._holdings.take_discarded():
+            if self.is_available:  # other runs have no dead-letter queue
+                self.give_up(node, msg, "a deploy removed or restarted it while the message waited")
+
     def count_lost(self) -> None:
         """Count a failed message for which `dead_letters` has no room."""
         if _NO_ROOM not in self._losses or not self.faults():
@@ -468,7 +478,7 @@ class Custody:
             self._warn_of_repeats(self._without_steps(self._unfinished))
             parked, self._unfinished, self._parked = [*self._unfinished, *self._parked], [], []
             self._deliver(self._without_steps([*self._orphans(), *parked]))
-            self._after_handled(partial(self._pass, tuple(self._tickets)))
+            self.after_handled(partial(self._pass, tuple(self._tickets)))
         calls, self._after_restart = self._after_restart, []
         for call in calls:
             call()
@@ -518,6 +528,7 @@ class Custody:
     def resume(self) -> None:
         """Deliver the pending messages of the last checkpoint; the nodes have started."""
         self._report_unsaved()
+        self.give_up_discarded()
         restored, self._restored = self._restored, ()
         pairs, seen = list(self._orphans()), set()
         for piece in restored:
@@ -544,7 +555,7 @@ class Custody:
         """Handle the stored messages, so that another crash is counted against them alone."""
         await self._resume_when_saved(crashes)
         is_handled = asyncio.Event()
-        self._after_handled(is_handled.set)
+        self.after_handled(is_handled.set)
         await wait_for_event(is_handled, REPLAY_HEAD_START_S)
         self.is_replaying = False
         self.on_replayed()
@@ -573,7 +584,7 @@ class Custody:
     async def _step_through(self) -> None:
         """Handle queued messages one at a time, so that a crash identifies its cause."""
         is_handled, steps = asyncio.Event(), 0
-        self._after_handled(is_handled.set)
+        self.after_handled(is_handled.set)
         while self._queue.oldest() and not is_handled.is_set():
             is_single = steps < REPLAY_GROUP
             if self._suspect_oldest(crashes_left=1 if is_single else 2):

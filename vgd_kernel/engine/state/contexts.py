@@ -19,9 +19,9 @@ from vgd_kernel.engine.state.context_store import (
 from vgd_kernel.engine.state.snapshot import HELD, fingerprint, make_snapshot
 from vgd_kernel.model.context import DEFAULT_STORE, Scope
 from vgd_kernel.model.document.expand import Expanded
-from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.toolkit.js.kinds import exact_copy
-from vgd_kernel.toolkit.llm.questions import DURABLE_PREFIX
+from vgd_kernel.toolkit.llm.questions import DURABLE_PREFIX, QUESTION_KEY
 from vgd_kernel.toolkit.runtime.buffering import group_in, message_in
 from vgd_kernel.toolkit.runtime.context_stores import (
     REPLICATED,
@@ -49,6 +49,16 @@ def node_scope(flow: Expanded, id: str, container: str) -> ScopeId:
     inside = around is not None and around.parent is not None
     own = id.removeprefix(f"{container}-") if inside else id
     return f"{own}:{container}" if container else own
+
+
+def questions_in(state: Mapping[Any, Any]) -> list[Any]:
+    """Return the records of the questions in a node's state."""
+    return [record for key, record in state.items() if str(key).startswith(QUESTION_KEY)]
+
+
+def messages_in(pieces: Iterable[Any]) -> list[Message]:
+    """Return the messages and incomplete groups among a node's held items."""
+    return [msg for piece in pieces if (msg := message_in(piece) or group_in(piece))]
 
 
 class Contexts:
@@ -103,9 +113,14 @@ class Contexts:
             for id, state in saved.get("states", {}).items()
             if id not in entries or entries[id] == self.fingerprint(id)
         }
+        self._discarded: list[tuple[str, Message]] = []
         for id, state in saved.get("states", {}).items():
-            if id not in self.states and id in flow.nodes:
+            if id not in flow.nodes and id != RUN:
+                self.states.pop(id, None)
+                self._discard(id, state.get(HELD, ()), state)
+            elif id not in self.states:
                 self._keep_durable(id, state)
+                self._discard(id, state.get(HELD, ()))
         self.holders: dict[str, tuple[Callable[[], Iterable[Any]], str]] = {}
         self.on_holder: Callable[[], None] = lambda: None
         self.logs: dict[str, list[Any]] = saved.get("logs", {})
@@ -227,6 +242,8 @@ class Contexts:
         held, mode = self.holders.pop(id, (None, ""))
         if held is not None and self.custody is not None and self.custody.is_on:
             self.logs[id], self.log_modes[id] = list(held()), mode
+        elif held is not None and self.custody is not None and self.custody.is_available:
+            self._discard(id, held())
         if not self._configured and not keeps_context:
             scope = self.node_scope(id, container)
             self.stores[self.default].remove(scope)
@@ -234,8 +251,20 @@ class Contexts:
     def reset_node(self, id: str, container: str) -> None:
         """After `forget_node`, also drop a node's held items and its context in every store."""
         self.logs.pop(id, None)
+        self._discarded = [each for each in self._discarded if each[0] != id]
         for store in self.stores.values():
             store.remove(self.node_scope(id, container))
+
+    def _discard(
+        self, id: str, held: Iterable[Any], state: Mapping[Any, Any] | None = None
+    ) -> None:
+        asked = (record["msg"] for record in questions_in(state or {}))
+        self._discarded += [(id, msg) for msg in (*asked, *messages_in(held))]
+
+    def take_discarded(self) -> list[tuple[str, Message]]:
+        """Remove and return the messages that waited in dropped states, each with its node."""
+        discarded, self._discarded = self._discarded, []
+        return discarded
 
     def _keep_durable(self, id: str, state: Mapping[Any, Any]) -> None:
         if lasting := {
@@ -258,7 +287,7 @@ class Contexts:
                         store.remove(scope)
         for id in tuple(self.states):
             if id not in flow.nodes and id != RUN:
-                del self.states[id]
+                self._discard(id, (), self.states.pop(id))
         for scope in tuple(self._scopes):
             if scope != GLOBAL:
                 del self._scopes[scope]

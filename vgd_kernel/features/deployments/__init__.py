@@ -38,6 +38,8 @@ upgraded (`control.outdated_workers`, `services.cluster.handshake`).
   with its own `device_values`. `rollouts.waves` releases a revision to them step by step,
   `rollouts.wave_rollout` evaluates it, and `group_status` summarizes them. `worker.failing_nodes`
   finds an instance whose messages all fail.
+- `harms`: what a revision would discard or replace, which needs the user's `consents`.
+  `shifted_ids` recognizes nodes whose generated IDs have changed, so that their state follows.
 - `bundle_manager` locks a revision's Python environment; the old revision runs while that is built.
 - `model_records`: a revision records its model versions, and a rollback restores them.
 - `nodes`: *fitness*, which sets the goals that a revision is evaluated by.
@@ -48,6 +50,8 @@ from vgd_kernel.feature import Feature
 FEATURE = Feature(
     requires=("audit", "environments"),
     exports=(
+        "cli.confirmation",
+        "consents",
         "control.catalog",
         "control.controller",
         "control.worker_discovery",

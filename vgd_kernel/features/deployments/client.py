@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.deployments.consents import Consent
 from vgd_kernel.features.deployments.device_values import ValuesByDevice
 from vgd_kernel.features.deployments.rollouts import DEFAULT_ROLLOUT
 from vgd_kernel.model.errors import FlowError
@@ -60,6 +61,7 @@ class DeploymentCalls(BaseClient):
         public: bool | None = None,
         device_environment: ValuesByDevice | None = None,
         device_secrets: ValuesByDevice | None = None,
+        confirm: Sequence[Consent] | None = None,
     ) -> Json:
         """Deploy a flow as a new revision of a deployment, and start it.
 
@@ -82,6 +84,7 @@ class DeploymentCalls(BaseClient):
             public: Its webhooks may be open to the network without a password. Unchanged if None.
             device_environment: Variables by device name; see `set_device_values`.
             device_secrets: Secrets by device name.
+            confirm: The harms that are accepted; see `deployments.consents`. `IMPLIED` if None.
         """
         from vgd_kernel.features.deployments.own_secrets import with_own_secrets  # reads settings
         from vgd_kernel.model.registry import installed
@@ -91,6 +94,7 @@ class DeploymentCalls(BaseClient):
         body: Json = {"flow": installed().pinned(entries), "strict": strict, "kind": kind}
         if rollout is not DEFAULT_ROLLOUT:
             body["rollout"] = rollout
+        body |= _confirming(confirm)
         body |= _by_device(device_environment=device_environment, device_secrets=device_secrets)
         if placement is not None:
             body["placement"] = dict(placement)
@@ -271,11 +275,12 @@ class DeploymentCalls(BaseClient):
         body = {"replicas": replicas, "partition": partition}
         return self._call("POST", url_path("deployments", name, "scale"), json=body)
 
-    def rollback(self, name: str, revision: int) -> Json:
-        """Roll back to an earlier revision by deploying it as a new revision."""
-        return self._call(
-            "POST", url_path("deployments", name, "rollback"), json={"revision": revision}
-        )
+    def rollback(
+        self, name: str, revision: int, *, confirm: Sequence[Consent] | None = None
+    ) -> Json:
+        """Roll back to an earlier revision by deploying it as a new one; see `deploy`."""
+        body = {"revision": revision} | _confirming(confirm)
+        return self._call("POST", url_path("deployments", name, "rollback"), json=body)
 
     def revisions(self, name: str) -> list[Json]:
         """Return the revisions of a deployment, oldest first, without their flows."""
@@ -402,6 +407,7 @@ class DeploymentCalls(BaseClient):
         *,
         rollout: Rollout = DEFAULT_ROLLOUT,
         revision: int | None = None,
+        confirm: Sequence[Consent] | None = None,
     ) -> Json:
         """Promote a deployment's latest revision to a stage, and return the stage's deployment.
 
@@ -412,13 +418,14 @@ class DeploymentCalls(BaseClient):
             environment: Environment variables to set for the stage. Others are unchanged.
             rollout: The rollout strategy.
             revision: Fail unless this is the latest revision.
+            confirm: The harms that are accepted; see `deploy`.
         """
         body: Json = {
             "to": to,
             "placement": placement,
             "environment": environment_strings(environment),
         }
-        body["revision"] = revision
+        body |= {"revision": revision} | _confirming(confirm)
         if rollout is not DEFAULT_ROLLOUT:
             body["rollout"] = rollout
         return _logged(self._call("POST", url_path("deployments", name, "promotion"), json=body))
@@ -430,6 +437,10 @@ def _logged(deployment: Json) -> Json:
 
     log_rollout(deployment)
     return deployment
+
+
+def _confirming(confirm: Sequence[Consent] | None) -> Json:
+    return {} if confirm is None else {"confirm": list(confirm)}
 
 
 def _by_device(**fields: ValuesByDevice | None) -> Json:

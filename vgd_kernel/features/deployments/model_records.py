@@ -19,7 +19,13 @@ class ModelRecorder(Protocol):
         """Read the deployments that may use models, when the server starts."""
 
     async def record(self, draft: Revision) -> tuple[Revision, list[str]]:
-        """Return a new revision with its record, unless it has one, and warnings about that."""
+        """Return a new revision with its record, unless it has one, and its rejected versions.
+
+        Each of those is described in sentences.
+        """
+
+    def has_same_models(self, one: Revision, other: Revision) -> bool:
+        """Return whether two revisions have recorded the same versions."""
 
     async def check(self, revision: Revision) -> None:
         """Raise `FlowError` if a version that a revision needs no longer exists."""

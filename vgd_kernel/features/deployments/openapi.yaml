@@ -112,6 +112,7 @@ paths:
                 folder: {type: string, description: "The base folder for relative paths. Defaults to the source's folder. If the server does not have the source's folder or an absolute folder, the worker's working directory is used."}
                 sandbox: {type: boolean, description: "Whether it runs in a sandbox. Unchanged if omitted. False is rejected if the sandbox is required, and from a guest. In a sandbox, a guest's source and folder are ignored."}
                 grants: {$ref: "#/components/schemas/Grants"}
+                confirm: {$ref: "#/components/schemas/Consents"}
       responses:
         "200": {$ref: "#/components/responses/Deployment"}
         "201": {$ref: "#/components/responses/Deployment"}
@@ -412,6 +413,7 @@ paths:
               additionalProperties: false
               properties:
                 revision: {type: integer, minimum: 1}
+                confirm: {$ref: "#/components/schemas/Consents"}
       responses:
         "200": {$ref: "#/components/responses/Deployment"}
         "409": {$ref: "#/components/responses/Refused"}
@@ -541,6 +543,7 @@ paths:
                 environment: {$ref: "#/components/schemas/Texts"}
                 rollout: {$ref: "#/components/schemas/RolloutPlan"}
                 revision: {type: [integer, "null"], description: Reject the request unless this is the latest revision.}
+                confirm: {$ref: "#/components/schemas/Consents"}
       responses:
         "200": {$ref: "#/components/responses/Deployment"}
         "400": {$ref: "#/components/responses/Refused"}
@@ -1142,6 +1145,11 @@ components:
         revision: {type: [integer, "null"], description: The running revision. Null while the device is offline.}
         environment: {type: array, items: {type: string}, description: The names of its own variables.}
         secrets: {type: array, items: {type: string}, description: The names of its own secrets.}
+    Consents:
+      type: array
+      description: The harms that the user accepts. Any other is refused with 409, and each of the error's problems then has its consent and its text.
+      default: [replace, dead-letter]
+      items: {enum: [replace, dead-letter, rejected, all-messages, discard-context]}
     RolloutPlan:
       description: "How a revision replaces the running one: a strategy name or an object. If omitted, waves for a group of devices, otherwise at-once."
       oneOf:
@@ -1207,7 +1215,7 @@ components:
               verdict: {enum: [not judged, judging, passed, too little traffic, accepted, aborted, rolled back, failed]}
               failed: {type: boolean, description: Whether it counts as a failed change.}
               restores: {type: [integer, "null"], description: The revision that this rollback restores.}
-              availability: {type: [number, "null"], description: The fraction of time during which every partition had a running replica.}
+              availability: {type: [number, "null"], description: "The fraction of time during which every partition had a running replica, times the fraction of messages that did not fail."}
               healthy: {type: [number, "null"], description: The fraction of time during which no fitness limit was exceeded.}
         figures: {$ref: "#/components/schemas/HistoryFigures"}
         flows: {type: object, additionalProperties: {$ref: "#/components/schemas/HistoryFigures"}}
@@ -1223,7 +1231,7 @@ components:
         change_failure_rate: {type: [number, "null"]}
         incidents: {type: integer, description: The number of resolved outages and failed revisions.}
         mttr_s: {type: [number, "null"], description: "The mean time to recovery, in seconds."}
-        availability: {type: [number, "null"], description: "The fraction of the time during which every partition had a running replica, in whole UTC days."}
+        availability: {type: [number, "null"], description: "The fraction of the time during which every partition had a running replica, times the fraction of messages that did not fail, in whole UTC days."}
         healthy: {type: [number, "null"], description: The fraction of that time during which no fitness limit was exceeded.}
     Revision:
       type: object

@@ -76,6 +76,12 @@ class Crossing:
     looped: bool = False
     to_all: bool = False
 
+    def successor_in(self, crossings: Sequence[Crossing]) -> Crossing | None:
+        """Return the crossing of another revision that takes this one's messages."""
+        ends = self.source, self.port, self.targets
+        moved = (new for new in crossings if (new.source, new.port, new.targets) == ends)
+        return next((new for new in crossings if new.id == self.id), None) or next(moved, None)
+
 
 @dataclass(frozen=True, slots=True)
 class Cut:

@@ -1,14 +1,20 @@
-"""The run queries that report a replica's metrics for evaluating rollouts."""
+"""The run queries that report a replica's metrics for rollouts, and what waits in its nodes."""
 
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.engine import Run
+from vgd_kernel.engine.reporting.errors import error_text
+from vgd_kernel.engine.state.acknowledgements import PENDING, RECEIPTS
+from vgd_kernel.engine.state.contexts import messages_in, questions_in
+from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.features.deployments.canary import SHIFT
 from vgd_kernel.features.deployments.probe import Probe
 from vgd_kernel.model.document.expand import LISTENERS
+from vgd_kernel.model.message import Message
 from vgd_kernel.services.inspection import Inspection
+from vgd_kernel.toolkit.security.redaction import redact
 
 SLOW_MS = tuple(step * 10**power for power in range(5) for step in (1, 1.5, 2, 2.5, 3, 4, 5, 6, 8))
 """Times above which messages are counted as slow; a limit between two counts as the higher one."""
@@ -19,10 +25,64 @@ _INNER = LISTENERS | {"link in", "tool"}
 """No wire leads to these nodes, yet their messages come from inside the flow."""
 
 
+class _Uncaught:
+    """Counts the errors that nothing has handled since a replica's last deploy."""
+
+    def __init__(self) -> None:
+        self.reset()
+
+    def reset(self, *_: object) -> None:
+        self.count, self.node, self.text = 0, "", ""
+
+    def prepare(self, run: Run) -> None:
+        def note(
+            _: str, node: str, error: str | BaseException, msg: Message | None, is_caught: bool
+        ) -> None:
+            if msg is not None and not (is_caught or run.will_retry(msg)):
+                self.count, self.node, self.text = self.count + 1, node, error_text(error)
+
+        if run.custody.is_available:
+            run.observe_errors(note)
+            run.on_deployed.append(self.reset)
+
+    def last(self, run: Run) -> str:
+        """Return the last error with its node, as a sentence; empty without one."""
+        if (plan := run.plan_of(self.node)) is None:
+            return ""
+        error = redact(self.text).partition("\n")[0][:200].rstrip(".")
+        return f'The last error was in node "{plan.label}": {error}.'
+
+
+def count_waiting(states: Mapping[str, Any], logs: Mapping[str, list[Any]]) -> dict[str, Any]:
+    """Count the ``questions`` and ``messages`` in the states and logs of a snapshot, by node.
+
+    ``in_graphs`` has the graphs and steps of questions that interrupt a thread. ``redelivers`` is
+    whether a node that restarts gets its messages again.
+    """
+    questions = {id: questions_in(state) for id, state in states.items()}
+    held = {id: state.get(HELD, ()) for id, state in states.items()} | dict(logs)
+    messages = Counter({id: len(messages_in(pieces)) for id, pieces in held.items()})
+    messages.update(piece["node"] for piece in logs.get(PENDING, ()) if "node" in piece)
+    in_graphs = (each for records in questions.values() for each in records if each.get("graph"))
+    return {
+        "questions": {id: len(records) for id, records in questions.items() if records},
+        "messages": dict(+messages),
+        "in_graphs": list({each[key] for each in in_graphs for key in ("node", "graph")}),
+        "redelivers": RECEIPTS in logs,
+    }
+
+
 def attach(inspection: Inspection) -> None:
-    """Add the ``run.fitness`` and ``run.probe`` queries."""
+    """Add the ``run.fitness``, ``run.probe`` and ``run.waiting`` queries."""
     run = inspection.running
     probe: Probe | None = None
+    uncaught = _Uncaught()
+    inspection.on_prepare(uncaught.prepare)
+
+    def waiting() -> dict[str, Any]:
+        custody = run().custody
+        logs = {PENDING: custody.pending()[0], RECEIPTS: []} if custody.is_on else {}
+        return count_waiting(run().contexts.all_states(), logs)
 
     def sample(ends: Sequence[str] = (), crossed: Sequence[str] = ()) -> dict[str, int]:
         """Time messages for a while; return the samples since the last call."""
@@ -41,7 +101,7 @@ def attach(inspection: Inspection) -> None:
         running = run()
         metered = running.meter.read(_BOUNDS_S, since_deploy=True)
         counts = _counts(running, metered["nodes"], frozenset(crossed))
-        counts["cpu_s"] = metered["busy_s"]
+        counts |= {"cpu_s": metered["busy_s"], "uncaught": uncaught.count}
         offers = running.shared_state.offers
         shifts = [offers[id]["shift"].answer() for id in _of_type(running, SHIFT)]
         accounts = running.accounting().values() if memory else ()
@@ -50,11 +110,12 @@ def attach(inspection: Inspection) -> None:
             "counts": {key: count for key, count in counts.items() if count},
             "bytes": sum(account.bytes for account in accounts),
             "failures": {id: offers[id]["failure"].answer() for id in _of_type(running, "fitness")},
+            "error": uncaught.last(running),
             "shifts": shifts,
             "is_idle": await running.idle(0),
         }
 
-    inspection.questions.add({"run.fitness": read, "run.probe": sample})
+    inspection.questions.add({"run.fitness": read, "run.probe": sample, "run.waiting": waiting})
 
 
 def _of_type(run: Run, type: str) -> list[str]:

@@ -5,7 +5,15 @@ import os
 import re
 import time
 from collections import ChainMap
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping
+from collections.abc import (
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Collection,
+    Iterable,
+    Iterator,
+    Mapping,
+)
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
@@ -15,6 +23,7 @@ from vgd_kernel.engine.execution.sandbox_guard import SandboxSite
 from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.deployments.bundle_manager import BundleManager
 from vgd_kernel.features.deployments.condition import condition_of
+from vgd_kernel.features.deployments.consents import CONSENTS, Consent, Harm, require_consent
 from vgd_kernel.features.deployments.control.autoscaling_loop import autoscale
 from vgd_kernel.features.deployments.control.catalog import Catalog, check_placement
 from vgd_kernel.features.deployments.control.cluster import Cluster, DaskCluster
@@ -47,6 +56,12 @@ from vgd_kernel.features.deployments.errors import (
 )
 from vgd_kernel.features.deployments.gateway.service import Gateway
 from vgd_kernel.features.deployments.group_status import listed, members
+from vgd_kernel.features.deployments.harms import (
+    discarded_work,
+    rejected_revision,
+    replaced_flow,
+    restored_failure,
+)
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.origin import Origin, stored_path
 from vgd_kernel.features.deployments.planner import NO_WORKERS, WORKERS_START
@@ -62,6 +77,7 @@ from vgd_kernel.features.deployments.rollouts.service import Rollouts
 from vgd_kernel.features.deployments.rollouts.wave_rollout import has_group
 from vgd_kernel.features.deployments.sandboxes import DeploymentSandboxes
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
+from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.deployments.vitals import Vitals
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.settings import EnvironmentSettings
@@ -290,6 +306,7 @@ class Deployments:
         device_environment: Changes | None = None,
         device_secrets: Changes | None = None,
         models: Mapping[str, Any] | None = None,
+        confirm: Collection[Consent] = CONSENTS,
     ) -> dict[str, Any]:
         """Deploy a flow as a new revision, and start it.
 
@@ -314,13 +331,15 @@ class Deployments:
             device_environment: Changes to per-device variables.
             device_secrets: Changes to per-device secrets.
             models: The record of another revision's model versions; the active ones if None.
+            confirm: The harms that are accepted.
 
         Returns:
             The deployment as JSON, with ``folder_note`` if this revision changes its folder, and
             ``warnings`` if it shares an MQTT client ID, overrides a variable, lacks a secret, has
-            a step that nothing starts, or uses a model version that was rolled back.
+            a step that nothing starts, or does a harm that was confirmed.
 
         Raises:
+            ConsentError: It would do a harm that is not confirmed.
             DeploymentStateError: A rollout is in progress.
             FlowError: The name, the flow or a placement in it is invalid.
         """
@@ -364,14 +383,20 @@ class Deployments:
                 await self.gateway.refuse_open_webhooks(draft)
             if declarations(entries):
                 draft = await self._with_bundle(draft, last, choice)
-            more: list[str] = []
+            harms: list[Harm] = []
             if recorder := self.models.recorder_for(entries):
-                draft, more = await recorder.record(draft)
+                draft, rejections = await recorder.record(draft)
+                harms = [Harm("rejected", text) for text in rejections]
+            if last is not None:
+                harms += await self._harms(last, draft, kind)
+            require_consent([*harms, *await self.rollouts.harms(draft, rollout)], confirm)
+            more = [harm.text for harm in harms]  # a rollout has its own note
             before = await asyncio.to_thread(self.sandboxes.choice, name)
             # first, so that no crash leaves a revision without its sandbox
             is_changed = await asyncio.to_thread(self.sandboxes.choose, name, choice)
             try:
-                await self.rollouts.add(draft, rollout, **(facts or {}))
+                may_take_all = "all-messages" in confirm
+                await self.rollouts.add(draft, rollout, may_take_all=may_take_all, **(facts or {}))
             except VgdError:
                 await asyncio.to_thread(self.sandboxes.choose, name, before)
                 raise
@@ -389,6 +414,19 @@ class Deployments:
                 self.journal(name).note(note, level="warn")
                 return {**changed, "folder_note": note}
             return changed
+
+    async def _harms(self, last: Revision, draft: Revision, kind: DeployKind) -> list[Harm]:
+        table, outcomes = self._store[DeploymentTable], self.rollouts.outcomes(draft.deployment)
+        recorder = self.models.recorder_for(draft.flow)
+        return [
+            *await asyncio.to_thread(replaced_flow, self.root, last.origin, draft.origin),
+            *await asyncio.to_thread(rejected_revision, table, outcomes, draft, recorder),
+            *await self._discarded(last, draft, kind),
+        ]
+
+    async def _discarded(self, last: Revision, new: Revision, kind: DeployKind) -> list[Harm]:
+        states, outboxes = self._store[StateTable], self._catalog.get(new.deployment).outbox_nodes
+        return await discarded_work(self.controller, states, last, new, kind, outboxes)
 
     async def _with_bundle(
         self, draft: Revision, last: Revision | None, choice: SandboxChoice
@@ -682,13 +720,22 @@ class Deployments:
         return self._describe(card)
 
     async def rollback(
-        self, name: str, number: int, *, owner: str = "", reason: str = ""
+        self,
+        name: str,
+        number: int,
+        *,
+        owner: str = "",
+        reason: str = "",
+        confirm: Collection[Consent] | None = None,
     ) -> dict[str, Any]:
         """Deploy an older revision again, as a new revision (history only grows).
 
         The revision that is left counts as a failed change; ``reason`` says why, in its history.
+        ``confirm`` has the harms that a user accepts. It is None for an automatic rollback, which
+        never asks.
 
         Raises:
+            ConsentError: It would do a harm that is not confirmed.
             DeploymentStateError: A rollout is in progress that began from another revision.
             FlowError: A model version of that revision was removed.
         """
@@ -698,8 +745,17 @@ class Deployments:
             await admit_routes(old)
             if recorder := self.models.recorder_for(old.flow):
                 await recorder.check(old)
+            harms: list[Harm] = []
+            if confirm is not None and not self.rollouts.in_progress(name):
+                outcomes = self.rollouts.outcomes(name)
+                harms = await self._discarded(
+                    await self.revision(name, len(outcomes)), old, "nodes"
+                )
+                if outcomes[number - 1].has_failed:
+                    harms.append(restored_failure(outcomes[number - 1]))
+                require_consent(harms, confirm)
             await self.rollouts.roll_back(old, owner, reason)
-            return await self._changed(name)
+            return self._with_warnings(name, await self._changed(name), *(it.text for it in harms))
 
     async def remove(self, name: str) -> None:
         """Stop a deployment, and delete it with its revisions and journal."""
@@ -755,7 +811,10 @@ class Deployments:
         }
 
     async def _apply(self, name: str, kind: DeployKind) -> None:
+        before = self._catalog.get(name).row.revision if name in self._catalog else 0
         spec = await self._catalog.refresh(name)
+        if spec.row.revision != before:
+            self._watchers.post(name, {"kind": "live", "nodes": {}, "events": [], "revised": True})
         await self._journals.open(name)
         await self.gateway.refresh(name)
         await self.models.reload(name)

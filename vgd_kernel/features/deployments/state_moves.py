@@ -2,7 +2,8 @@
 
 State is stored per replica. A node's context, state and held messages go to the replica with the
 same number in its new part. Flow and global context is copied there if no node that uses it stays
-behind. Whatever cannot follow gets a warning.
+behind. Whatever cannot follow gets a warning. A node whose ID has shifted (`shifted_ids`) takes its
+state to the new ID.
 """
 
 from collections import defaultdict
@@ -64,7 +65,8 @@ class Layout:
     def settings(self, id: str) -> str:
         """Return a digest of a node's settings, apart from where it runs."""
         entry = self.entries[id]
-        return fingerprint({**entry, "z": "", "vgd": {**(entry.get("vgd") or {}), "placement": {}}})
+        options = {**(entry.get("vgd") or {}), "placement": {}}
+        return fingerprint({**entry, "id": "", "z": "", "vgd": options})
 
     def name(self, id: str) -> str:
         return f'"{self.entries[id].get("name") or id}"'
@@ -84,18 +86,19 @@ class StatePlan:
 
 
 class StateMoves:
-    """The nodes that change their part between two revisions.
+    """The nodes that change their part or their ID between two revisions.
 
     Attributes:
-        targets: The new part of each such node, by its old part and its ID.
+        targets: The new part of each node that changes it, by its old part and its old ID.
+        shifted: The new ID of each node that changes it.
     """
 
-    def __init__(self, old: Layout, new: Layout) -> None:
-        self._old, self._new = old, new
+    def __init__(self, old: Layout, new: Layout, shifted: Mapping[str, str]) -> None:
+        self._old, self._new, self.shifted = old, new, shifted
         self._owners = {scope: id for id, scope in old.scopes.items()}
         self.targets: dict[tuple[str, str], str] = {}
         for id, before in old.parts.items():
-            after = new.parts.get(id, [])
+            after = new.parts.get(shifted.get(id, id), [])
             left = (part for part in before if part not in after)
             entered = (part for part in after if part not in before)
             for source, target in zip(left, entered, strict=False):
@@ -130,14 +133,26 @@ class StateMoves:
         return None if store == RANKS else scope
 
     def _plan_node(self, plan: StatePlan, source: str, node: str, keys: list[StateKey]) -> None:
-        if not (part := self.targets.get((partition_of(source), node))):
+        id, part = self.shifted.get(node, node), self.targets.get((partition_of(source), node))
+        if not part and id == node:
             return
         subject = f"The state of node {self._old.name(node)}"
-        if not (target := self._receiver(plan, source, part, subject)):
+        if part:
+            target = self._receiver(plan, source, part, subject)
+        elif self._old.replicas[partition_of(source)]:
+            target = source
+        else:
+            plan.warnings.append(f"{subject} on devices cannot follow to its new ID.")
             return
-        new_keys: dict[StateKey, StateKey | None] = {k: k for k in keys if not _is_context(k)}
-        new_keys.update(_with_ranks(filter(_is_context, keys), self._new.scopes[node]))
-        if self._old.settings(node) == self._new.settings(node):
+        if not target:
+            return
+        new_keys: dict[StateKey, StateKey | None] = {
+            key: (key[0], id, key[2]) for key in keys if not _is_context(key)
+        }
+        new_keys.update(_with_ranks(filter(_is_context, keys), self._new.scopes.get(id, id)))
+        if id not in self._new.entries:
+            pass  # the run drops the state of a removed node, and dead-letters its messages
+        elif self._old.settings(node) == self._new.settings(id):
             # The stored fingerprint covers the placement, and would make the run drop the state.
             new_keys[ENTRIES, node, ""] = None
         elif any(store == STATES for store, _, _ in keys):
@@ -155,7 +170,11 @@ class StateMoves:
         stored: Mapping[str, Collection[StateKey]],
     ) -> None:
         old_part = partition_of(source)
-        users = (id for id in self._old.users(scope, old_part) if id in self._new.parts)
+        users = (
+            id
+            for id in self._old.users(scope, old_part)
+            if self.shifted.get(id, id) in self._new.parts
+        )
         parts = {id: self.targets.get((old_part, id), old_part) for id in users}
         part = old_part if old_part in parts.values() else next(iter(parts.values()), old_part)
         subject = f"The {_kind(scope)} context ({key_names(keys)})"

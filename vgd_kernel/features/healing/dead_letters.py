@@ -11,7 +11,9 @@ from itertools import compress
 from typing import TYPE_CHECKING
 
 from vgd_kernel.engine.state.acknowledgements import DEAD_LETTERS, PENDING, RECEIPTS
-from vgd_kernel.engine.state.change_tracker import LOGS, Key
+from vgd_kernel.engine.state.change_tracker import LOGS, STATES, Key
+from vgd_kernel.engine.state.contexts import messages_in, questions_in
+from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownDeploymentError
 from vgd_kernel.features.deployments.table_chunks import read_state
 from vgd_kernel.features.healing.incidents import Json
@@ -19,6 +21,7 @@ from vgd_kernel.features.healing.monitor import ANSWER_LIMIT_S, ask_replica
 from vgd_kernel.model.errors import FlowError, UnknownNodeError, VgdError
 from vgd_kernel.model.registry import entry_name
 from vgd_kernel.services.dead_letters import completed, dead_letter
+from vgd_kernel.toolkit.llm.questions import QUESTION_KEY
 from vgd_kernel.toolkit.runtime.buffering import group_in, loss_in, message_in
 
 if TYPE_CHECKING:
@@ -126,6 +129,9 @@ class DeadLetterQueues:
                 for key, data in logs.items()
                 if key[1] == DEAD_LETTERS or (is_removed and key[1] != RECEIPTS)
             }
+            if is_removed:
+                states = await asyncio.to_thread(self._states.read, copy.id, STATES)
+                values |= {k: v for k, v in states.items() if k[2].startswith((QUESTION_KEY, HELD))}
             if letters := await asyncio.to_thread(list, dead_letters_in(values)):
                 await asyncio.to_thread(self._store, flow, copy.id, letters)
                 await asyncio.to_thread(self._states.delete, copy.id, values)
@@ -295,8 +301,13 @@ REASON = "The replica that held the message was removed by a deploy, a rollout o
 
 
 def dead_letters_in(values: Mapping[Key, bytes]) -> Iterator[Json]:
-    """Yield a dead letter for each message in the logs of a stopped replica's checkpoint."""
-    for name, pieces in (read_state(values) or {}).get("logs", {}).items():
+    """Yield a dead letter for each message in the logs and states of a stopped replica."""
+    saved = read_state(values) or {}
+    for node, state in saved.get("states", {}).items():
+        asked = (record["msg"] for record in questions_in(state))
+        for waiting in (*asked, *messages_in(state.get(HELD, ()))):
+            yield dead_letter(node, node, REASON, waiting)
+    for name, pieces in saved.get("logs", {}).items():
         for piece in pieces:
             if name == DEAD_LETTERS:
                 yield piece

@@ -106,6 +106,11 @@ class Recorder:
         warnings = list(records.rejection_warnings(tracked.record, new))
         return replace(draft, models=stored_record(new)), warnings
 
+    def has_same_models(self, one: Revision, other: Revision) -> bool:
+        both = (parse_record(revision.models) for revision in (one, other))
+        first, second = ({name: each.hashes for name, each in it.items()} for it in both)
+        return first == second
+
     def _active(self, flow: list[Entry]) -> Record:
         """Return a record of the versions that a flow would use now; reads the disk."""
         record, choices, names = {}, self._registry.choice_times(), self._registry.names()
@@ -134,8 +139,21 @@ class Recorder:
         return replace(old, models=stored_record(record))
 
     async def renew(self, name: str) -> list[str]:
-        tracked = self._tracked.get(name, _Tracked())
-        return await self._renew(name, list(tracked.record))
+        if not (record := self._tracked.get(name, _Tracked()).record):
+            return []
+        await self._follow_choices(name)
+        record = self._tracked[name].record
+        revision = await self._deployments.revision(name, self._tracked[name].newest)
+        active = await asyncio.to_thread(self._active, revision.flow)
+        # a start is no consent to a version that was rejected
+        held = [each for each in record if active[each].versions & {*record[each].rejected}]
+        await self._renew(name, [model for model in record if model not in held])
+        return [
+            f"The active version of model {model} was rolled back, so the deployment keeps "
+            f"{records.describe(model, record[model].traffic)}. To install it again, deploy with "
+            "--confirm rejected."
+            for model in held
+        ]
 
     async def _follow_choices(self, name: str) -> None:
         """Renew the records that ``vgd model use`` has overtaken."""

@@ -92,9 +92,8 @@ def rejection_warnings(last: Record, new: Record) -> Iterator[str]:
     for name, model in new.items():
         for version in sorted(model.versions & {*last.get(name, model).rejected}):
             yield (
-                f"Version {version} of model {name} was rolled back before, and is now deployed "
-                f"again. If that is not intended, choose another with `vgd model use {name} "
-                "VERSION`, or add a new one."
+                f"Version {version} of model {name} was rolled back before, and this installs it "
+                f"again. To choose another, run `vgd model use {name} VERSION`, or add a new one."
             )
 
 

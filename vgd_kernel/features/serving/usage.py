@@ -5,11 +5,12 @@ The notes outlive their server, as its devices do, and so still protect the vers
 
 import os
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 import msgspec
 
+from vgd_kernel.features.deployments.consents import Consent, Harm, require_consent
 from vgd_kernel.features.deployments.group_status import listed
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.versions import Traffic, Version
@@ -120,6 +121,23 @@ class Usage:
             "rejected_by": ", ".join(rejected_by),
         }
         return {key: value for key, value in facts.items() if value}
+
+    def use(self, name: str, weights: Mapping[int, float], confirm: list[Consent]) -> Traffic:
+        """Choose the active versions, as `Registry.use` does.
+
+        Raises:
+            ConsentError: A deployment has rolled one of them back, and would install it again.
+        """
+        numbers = [number for number, weight in weights.items() if weight]
+        numbers = numbers or [max(each.version for each in self._registry.versions(name))]
+        harms = [
+            Harm("rejected", f'"{each.name}" has rolled back version {number} of model {name}.')
+            for each in self._deployments
+            for number in numbers
+            if number in each.rejected.get(name, ())
+        ]
+        require_consent(harms, confirm)
+        return self._registry.use(name, weights)
 
     def remove(self, name: str, number: int) -> Version:
         """Remove a version from the registry, and return it.

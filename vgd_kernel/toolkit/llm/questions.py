@@ -32,6 +32,10 @@ from vgd_kernel.toolkit.llm.schema_validator import Validator
 DURABLE_PREFIX = "lasting:"
 """Keys of ``ctx.state`` with this prefix survive edits and redeployments, until the node goes."""
 
+QUESTION_KEY = f"{DURABLE_PREFIX}question:"
+"""The prefix of a question's key in the node state. The value has its fields, and later ``answer``.
+"""
+
 QUESTION = "question"
 """The kind of chunk that notifies the followers of a message of a question about it."""
 

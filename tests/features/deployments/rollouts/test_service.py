@@ -87,12 +87,15 @@ async def test_a_worse_revision_in_place_is_rolled_back_and_counts_as_a_failed_c
     await site.deploy(site.flow("bad", failing=0.3), "judged", duration_s=HOUR_S)
     history = await site.ended()
     assert verdicts(history) == [("not judged", None), ("rolled back", None), ("not judged", 1)]
-    assert "vs. 0 % in the old revision. Revision 1 is running again" in site.plant["verdict"]
+    assert re.search(
+        r"vs. 0 % in the old revision. The last error was in node .+ Revision 1 is running again",
+        site.plant["verdict"],
+    )
     figures = history["figures"]
     assert (figures["deployments"], figures["change_failure_rate"]) == (2, 0.5)
     assert figures["incidents"] == 1
     assert figures["mttr_s"] > 0
-    assert figures["availability"] == 1
+    assert figures["availability"] < 1, "it was up, but failed messages"
     await site.has_handled("old", 1)
 
 

@@ -1,6 +1,7 @@
 """``vgd deploy FILE``: keep a flow running on a server's workers."""
 
 import argparse
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -11,6 +12,7 @@ from vgd_kernel.cli.options import read_pair, read_pairs
 from vgd_kernel.cli.remote import server
 from vgd_kernel.cli.sandbox import add_grants, grants_of
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.deployments.cli.confirmation import add_confirm, confirmed
 from vgd_kernel.features.deployments.cli.group import read_device_values
 from vgd_kernel.features.deployments.cli.rollout import add_plan, plan_of, report, runs_on_group
 from vgd_kernel.model.checks.validation import refuse
@@ -111,6 +113,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )  # fmt: skip
     add_grants(parser, "allow-", "; these options replace the deployment's grants")
     add_plan(parser)
+    add_confirm(parser)
 
 
 def run(arguments: argparse.Namespace) -> int:
@@ -144,7 +147,8 @@ def run(arguments: argparse.Namespace) -> int:
             origin = {"source": source} if source else {"folder": Path.cwd()}
         elif source and arguments.bring:
             origin = {"source": client.bring(source, arguments.bring)}
-        deployment = client.deploy(
+        deploy = partial(
+            client.deploy,
             name,
             document.canonical(),
             client.amended(name, placement),
@@ -159,6 +163,8 @@ def run(arguments: argparse.Namespace) -> int:
             device_secrets=read_device_values(arguments.device_secrets),
             **origin,
         )
+        consents = arguments.confirm + (["replace"] if arguments.name else [])
+        deployment = confirmed(lambda confirm: deploy(confirm=confirm), consents)
         is_confined = deployment.get("sandbox", {}).get("enabled")  # the server may require it
         if is_confined:
             for problem in sandbox_warnings(document, registry):

@@ -1,12 +1,14 @@
 """``vgd promote NAME``: deploy a tested revision to a stage."""
 
 import argparse
+from functools import partial
 from typing import Any
 
 from vgd_kernel.cli import durations
 from vgd_kernel.cli.options import read_pair, read_pairs
-from vgd_kernel.cli.remote import can_ask, print_rows, server
+from vgd_kernel.cli.remote import print_rows, server
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.deployments.cli.confirmation import add_confirm, ask, confirmed
 from vgd_kernel.features.deployments.cli.formatting import promotion_lines
 from vgd_kernel.features.deployments.cli.rollout import add_plan, plan_of, report, runs_on_group
 
@@ -44,6 +46,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--wait", type=durations.seconds, default=10.0, metavar="S",
         help="seconds to wait for it to start (default: 10)",
     )  # fmt: skip
+    add_confirm(parser)
     add_plan(parser)
 
 
@@ -66,21 +69,14 @@ def run(arguments: argparse.Namespace) -> int:
             return 2
         if arguments.dry_run:
             return 0
-        if not (arguments.yes or _confirm(promotion["target"])):
+        if not (arguments.yes or ask(f"Promote to {promotion['target']}?")):
             say("vgd: nothing was promoted. Answer y, or pass --yes.", error=True)
             return 2
-        staged = client.promote(
+        promote = partial(
+            client.promote,
             *stage,
             rollout=plan_of(arguments, lambda: runs_on_group(client, promotion["target"])),
             revision=promotion["revision"],
         )
+        staged = confirmed(lambda confirm: promote(confirm=confirm), arguments.confirm)
         return report(client, staged, arguments)
-
-
-def _confirm(target: str) -> bool:
-    if not can_ask():
-        return False
-    try:
-        return input(f"Promote to {target}? [y/N] ").strip().lower() in ("y", "yes")
-    except EOFError:
-        return False

@@ -13,7 +13,7 @@ import logging
 import sqlite3
 import time
 from collections import Counter, defaultdict
-from collections.abc import Awaitable, Callable, Iterable, Iterator
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -268,10 +268,12 @@ class BacklogTracker:
 
     def _successor(self, log: _Log) -> Crossing | None:
         """Return the crossing of the newest revision that takes a log's messages."""
-        old, crossings = log.crossing, self._catalog.get(log.deployment).crossings
-        ends = old.source, old.port, old.targets
-        moved = (new for new in crossings if (new.source, new.port, new.targets) == ends)
-        return next((new for new in crossings if new.id == old.id), None) or next(moved, None)
+        return log.crossing.successor_in(self._catalog.get(log.deployment).crossings)
+
+    def stranded_by(self, name: str, crossings: Sequence[Crossing]) -> int:
+        """Return how many waiting messages would have no wire among these crossings."""
+        logs = filter(_is_waiting, self._logs_of(name))
+        return sum(log.count for log in logs if not log.crossing.successor_in(crossings))
 
     def _backlogs_for(self, deployment: str, replica: int, crossing_id: str) -> list[_Log]:
         """Return the backlogs that one replica has left for a wire."""

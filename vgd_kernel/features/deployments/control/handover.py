@@ -1,4 +1,4 @@
-"""Hands the state of moved nodes to their new parts, before a revision is applied.
+"""Hands the state of nodes to their new parts or IDs, before a revision is applied.
 
 The replicas that give or receive state stop first, so that no message changes it on the way. They
 start again with the revision. `deployments.state_moves` decides what follows.
@@ -6,17 +6,22 @@ start again with the revision. `deployments.state_moves` decides what follows.
 
 import asyncio
 import contextlib
-from collections.abc import Collection
+from collections.abc import Collection, Iterator, Mapping
 
+from vgd_kernel.engine.state.acknowledgements import PENDING
+from vgd_kernel.engine.state.change_tracker import LOGS
 from vgd_kernel.features.deployments.control.controller import Controller
 from vgd_kernel.features.deployments.control.orders import SAVE_LIMIT_S
 from vgd_kernel.features.deployments.control.placement_events import Suspend
 from vgd_kernel.features.deployments.partitions import cut
 from vgd_kernel.features.deployments.replicas import Copy, ReplicaSet, is_canary, partition_of
+from vgd_kernel.features.deployments.shifted_ids import shifted_ids
 from vgd_kernel.features.deployments.state_moves import Layout, StateMoves, StatePlan, key_names
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
-from vgd_kernel.features.deployments.store.state import StateKey, StateTable
+from vgd_kernel.features.deployments.store.state import StateKey, StateTable, Transfer
+from vgd_kernel.features.deployments.table_chunks import encode_chunk, read_state
 from vgd_kernel.model.errors import VgdError
+from vgd_kernel.services.contexts.encoding import encode_context
 from vgd_kernel.services.store import Store
 
 START_LIMIT_S = 10.0
@@ -35,17 +40,21 @@ async def hand_over(
         return []
     copies = [copy for copy in item.wanted() if not is_canary(copy.id)]
     moves = await asyncio.to_thread(_moves, store, item, copies, has_canary=has_canary)
-    if moves is None or not moves.targets:
+    if moves is None or not (moves.targets or moves.shifted):
         return []
     parts = {part for part, _ in moves.targets} | set(moves.targets.values())
-    copies = [copy for copy in copies if partition_of(copy.id) in parts]
+    copies = [copy for copy in copies if moves.shifted or partition_of(copy.id) in parts]
     unsaved = await asyncio.gather(*(_save(controller, copy) for copy in copies))
 
     async def read_plan() -> StatePlan:
         for copy in copies:
             await controller.settled(copy.id)
-        keys = store[StateTable].keys
-        return await asyncio.to_thread(lambda: moves.plan({c.id: keys(c.id) for c in copies}))
+        states = store[StateTable]
+        plan = await asyncio.to_thread(
+            lambda: moves.plan({c.id: states.keys(c.id) for c in copies})
+        )
+        plan.transfers += await asyncio.to_thread(list, _readdressed(states, copies, moves.shifted))
+        return plan
 
     plan = await read_plan()
     if plan.transfers and not has_canary:
@@ -71,6 +80,24 @@ async def hand_over(
     return list(dict.fromkeys(plan.warnings))
 
 
+def _readdressed(
+    states: StateTable, copies: Collection[Copy], shifted: Mapping[str, str]
+) -> Iterator[Transfer]:
+    """Yield the changes that address pending messages to their nodes' new IDs."""
+    for copy in (copy for copy in copies if shifted and not copy.device):
+        values = {}
+        for key, data in states.read(copy.id, LOGS).items():
+            saved = read_state({key: data}) if key[1] == PENDING else None
+            for piece in saved["logs"][PENDING] if saved else ():
+                if id := shifted.get(piece.get("node")):
+                    try:
+                        values[key] = encode_context(piece | {"node": id})
+                    except ValueError:  # it has a table
+                        values[key] = encode_chunk(piece | {"node": id})
+        if values:
+            yield Transfer(copy.id, copy.id, {}, values=values)
+
+
 def _moves(
     store: Store, item: ReplicaSet, copies: Collection[Copy], *, has_canary: bool
 ) -> StateMoves | None:
@@ -87,10 +114,11 @@ def _moves(
     if old is None or new is None:
         return None
     before, after = cut(old.flow, old.placement), cut(new.flow, new.placement)
-    if len(before.partitions) == len(after.partitions) == 1:
+    shifted = shifted_ids(old.flow, new.flow)
+    if len(before.partitions) == len(after.partitions) == 1 and not shifted:
         return None
     counts = {part.name: part.placement.replicas for part in parts}
-    return StateMoves(Layout(before, counts), Layout(after, row.replicas))
+    return StateMoves(Layout(before, counts), Layout(after, row.replicas), shifted)
 
 
 async def _save(controller: Controller, copy: Copy) -> list[StateKey]:

@@ -18,6 +18,7 @@ from vgd_kernel.cli.options import read_labels
 from vgd_kernel.cli.progress import Progress
 from vgd_kernel.feature_methods import with_feature_methods
 from vgd_kernel.features.deployments.cli.formatting import follow, url_lines
+from vgd_kernel.features.deployments.consents import IMPLIED, Confirm, read_consents
 from vgd_kernel.features.deployments.notebook.displays import History, Promotion, draw, part_name
 from vgd_kernel.features.deployments.planner import WORKERS_START
 from vgd_kernel.features.deployments.rollouts import DEFAULT_ROLLOUT
@@ -256,14 +257,12 @@ class BaseDeployment(ExtendedRun):
 
     def start(self) -> Self:
         """Start the latest revision of the flow, with the active versions of its models."""
-        for warning in self._server().start(self.name).get("warnings", ()):
-            logger.warning('Deployment "%s": %s', self.name, warning)
+        self._log_warnings(self._server().start(self.name))
         return self.wait()
 
     def scale(self, replicas: int, partition: str = "main") -> Self:
         """Set the number of replicas of a partition. The remaining replicas keep running."""
-        for warning in self._server().scale(self.name, replicas, partition).get("warnings", ()):
-            logger.warning('Deployment "%s": %s', self.name, warning)
+        self._log_warnings(self._server().scale(self.name, replicas, partition))
         return self.wait()
 
     def devices(self) -> list[dict[str, Any]]:
@@ -283,8 +282,7 @@ class BaseDeployment(ExtendedRun):
         be online, and both revisions change.
         """
         changes = {device: environment or {}}, {device: secrets or {}}
-        for warning in self._server().set_device_values(self.name, *changes).get("warnings", ()):
-            logger.warning('Deployment "%s": %s', self.name, warning)
+        self._log_warnings(self._server().set_device_values(self.name, *changes))
         return self.wait()
 
     def forget_device(self, device: str) -> Self:
@@ -292,10 +290,18 @@ class BaseDeployment(ExtendedRun):
         self._server().forget_group_device(self.name, device)
         return self
 
-    def rollback(self, revision: int) -> Self:
-        """Roll back to an earlier revision by deploying it as a new revision."""
-        self._server().rollback(self.name, revision)
+    def rollback(self, revision: int, *, confirm: Confirm = ()) -> Self:
+        """Roll back to an earlier revision by deploying it as a new revision.
+
+        A revision that has failed or was rolled back needs ``confirm="rejected"``.
+        """
+        consents = [*IMPLIED, *read_consents(confirm)]
+        self._log_warnings(self._server().rollback(self.name, revision, confirm=consents))
         return self.wait()
+
+    def _log_warnings(self, changed: Mapping[str, Any]) -> None:
+        for warning in changed.get("warnings", ()):
+            logger.warning('Deployment "%s": %s', self.name, warning)
 
     def rollout(self) -> dict[str, Any] | None:
         """Return the active rollout (``phase``, ``share``, ``text``, ``checks``), or None."""
@@ -368,6 +374,7 @@ class BaseDeployment(ExtendedRun):
         replicas: int | None = None,
         environment: Mapping[str, Any] | None = None,
         rollout: Rollout = DEFAULT_ROLLOUT,
+        confirm: Confirm = (),
     ) -> Self:
         """Print the differences, promote the flow to a stage, and return that deployment.
 
@@ -379,6 +386,7 @@ class BaseDeployment(ExtendedRun):
             replicas: The number of replicas in the stage.
             environment: The stage's environment variables, which later promotions reuse.
             rollout: The rollout strategy; see `Flow.deploy`.
+            confirm: The harms that you accept; see `Flow.deploy`.
 
         Raises:
             ServerError: The stage is missing a variable or secret (status 409), or you do not have
@@ -389,9 +397,12 @@ class BaseDeployment(ExtendedRun):
         facts = self._server().promotion(self.name, to, placement, environment)
         print(Promotion(facts))  # noqa: T201 - a cell shows it before anything changes
         staged = self._server().promote(
-            self.name, to, placement, environment, rollout=rollout, revision=facts["revision"]
-        )
-        return type(self)(staged["name"], self.space).wait()
+            self.name, to, placement, environment, rollout=rollout, revision=facts["revision"],
+            confirm=[*IMPLIED, *read_consents(confirm)],
+        )  # fmt: skip
+        stage = type(self)(staged["name"], self.space)
+        stage._log_warnings(staged)
+        return stage.wait()
 
     def remove(self) -> None:
         """Stop the flow and delete the deployment."""

@@ -10,15 +10,17 @@ from __future__ import annotations
 import asyncio
 import json
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import suppress
+from functools import partial
 from itertools import chain, count
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 from weakref import WeakValueDictionary
 
+from vgd_kernel.features.deployments.consents import Consent, harms_in
 from vgd_kernel.features.deployments.notebook.revision_changes import (
     deployments_of,
     is_of_another_notebook,
@@ -40,6 +42,8 @@ if TYPE_CHECKING:
 
 RECONNECT_S = 1.0
 """The delay before a deployment's stream is reopened."""
+
+UNREACHABLE = "Unknown · the server is unreachable"
 
 _NAME_NODES = (
     "events", "problems", "debugger", "breakpoints", "held", "delivery", "given", "expect",
@@ -71,7 +75,11 @@ class DeploymentView(RemoteRun):
         self._pending = PendingRequests()
         self._forget = backend.flow.observe(self._changed)
         self._copies = backend.copies
-        backend.copies.finders["deployment"] = lambda: deployments_of(self._flow, self.space)
+        self._confirm: Callable[[], object] = lambda: None  # repeats the deploy that has asked
+        self._is_unreachable = False
+        backend.copies.finders["deployment"] = lambda: deployments_of(
+            self._flow, self.space, self._hand_over
+        )
         backend.questions.add(
             {
                 "hosting.placement": self._placement,
@@ -99,7 +107,10 @@ class DeploymentView(RemoteRun):
         """Execute a canvas command if it is for the deployment; return whether it was."""
         kind, node, name = command.get("command"), str(command.get("node", "")), self._name
         node = self._deployed_ids.get(node, node)
-        if kind == "deploy":
+        if kind == "deploy" and command.get("confirmed"):
+            confirm, self._confirm = self._confirm, lambda: None
+            self._do(confirm)
+        elif kind == "deploy":
             self._do(lambda: self._deploy(command))
         elif kind == "end-rollout":
             self._do(lambda: self._server().end_rollout(name, keep=command.get("verb") == "finish"))
@@ -136,8 +147,9 @@ class DeploymentView(RemoteRun):
         space = str(command.get("space", self.space))
         client = connect(space=space)
         self._flow.stop()
-        self._flow.hand_over(
+        self._hand_over(
             command.get("name") or self._name or self._own_name(client, client.deployments()),
+            confirm=["replace"] if command.get("name") else [],
             placement=command.get("placement"),
             kind=restart_kind(self._flow),
             rollout=command.get("rollout") or DEFAULT_ROLLOUT,
@@ -148,6 +160,17 @@ class DeploymentView(RemoteRun):
             device_environment=command.get("device_environment"),
             device_secrets=command.get("device_secrets"),
         )
+
+    def _hand_over(self, name: str, *, confirm: Sequence[Consent] = (), **options: Any) -> None:
+        """Deploy the flow, unless the canvas has to ask for consent first."""
+        try:
+            self._flow.hand_over(name, confirm=confirm, **options)
+        except ServerError as error:
+            if not (harms := harms_in(error)):
+                raise
+            consents = [*confirm, *(harm.consent for harm in harms)]
+            self._confirm = partial(self._hand_over, name, confirm=consents, **options)
+            self._post({"kind": "consent", "message": " ".join(harm.text for harm in harms)})
 
     async def _reach(self, space: str | None = None, **access: Any) -> dict[str, Any]:
         """Return what the flow would access if deployed with these sandbox settings."""
@@ -221,6 +244,10 @@ class DeploymentView(RemoteRun):
         about += [f"on {status['worker']}"] if status["worker"] else []
         about += [status["reason"]] if status["reason"] else []
         is_wanted = status["desired"] == "running"
+        if self._is_unreachable:
+            unknown = {"running": is_wanted, "waits": True, "message": UNREACHABLE}
+            self._post({**_NOTHING, "where": "deployment", **unknown})
+            return
         self._post(
             {
                 "kind": "state", "where": "deployment", "running": is_wanted,
@@ -279,12 +306,12 @@ class DeploymentView(RemoteRun):
                 return await super().ping(data or os.urandom(4))
 
         while True:
-            place = (await asyncio.to_thread(self._server)).place
-            url = f"{place.url.replace('http', 'ws', 1)}vgd/api/deployments/{quote(name, safe='')}"
-            headers = {"Authorization": f"token {place.token}"} if place.token else {}
             with suppress(OSError, WebSocketException, ServerError):
+                place = (await asyncio.to_thread(self._server)).place
+                api = f"{place.url.replace('http', 'ws', 1)}vgd/api"
+                headers = {"Authorization": f"token {place.token}"} if place.token else {}
                 async with open_socket(
-                    f"{url}/stream?numbers=marked",
+                    f"{api}/deployments/{quote(name, safe='')}/stream?numbers=marked",
                     additional_headers=headers,
                     create_connection=Connection,
                     max_size=None,
@@ -294,8 +321,10 @@ class DeploymentView(RemoteRun):
                         await self._take(name, json.loads(text))
             self._socket = None
             self._pending.cancel_all()
+            self._is_unreachable = True
+            self.show()
             try:
-                await asyncio.to_thread(self._server().deployment, name)
+                await asyncio.to_thread(lambda: self._server().deployment(name))
             except ServerError as error:
                 if error.status == 404:  # it was removed
                     self._status = None
@@ -310,6 +339,7 @@ class DeploymentView(RemoteRun):
             self._pending.settle(frame["id"], frame)
         elif frame["kind"] == "state":
             self._status = await asyncio.to_thread(self._server().deployment, name)
+            self._is_unreachable = False
             self._copies.changed()
             self.show()
         elif self._flow.live is None:

@@ -29,7 +29,7 @@ class DeploymentCommands(Commands):
         flow = self._flow(arguments.file)
         name = arguments.name or flow.name
         return flow.deploy(
-            name,
+            arguments.name,
             on=read_pairs(arguments.on) or None,
             replicas=arguments.replicas,
             each=arguments.each,
@@ -44,6 +44,7 @@ class DeploymentCommands(Commands):
             grants=grants_of(arguments) or None,
             strict=arguments.strict,
             kind=arguments.kind,
+            confirm=arguments.confirm,
             space=arguments.space,
             **({} if arguments.wait is None else {"wait_s": arguments.wait}),
         )

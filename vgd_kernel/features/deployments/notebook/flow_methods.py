@@ -6,10 +6,11 @@ import contextlib
 import logging
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 from vgd_kernel.cli.options import read_labels
 from vgd_kernel.engine.planning.differences import DeployKind
+from vgd_kernel.features.deployments.consents import Confirm, Consent, read_consents
 from vgd_kernel.features.deployments.device_values import ValuesByDevice
 from vgd_kernel.features.deployments.notebook.portable import portable
 from vgd_kernel.features.deployments.rollouts import DEFAULT_ROLLOUT
@@ -71,6 +72,7 @@ class FlowDeployments(BaseFlow):
         public: bool | None = None,
         device_environment: ValuesByDevice | None = None,
         device_secrets: ValuesByDevice | None = None,
+        confirm: Confirm = (),
         wait_s: Duration = 30.0,
     ) -> Deployment:
         """Deploy the flow to the cluster, where it keeps running after this kernel stops.
@@ -120,6 +122,10 @@ class FlowDeployments(BaseFlow):
                 {"LINE": 3}}``. Values that are not named are unchanged; None removes one. A device
                 that lacks a variable of the others fails, unless ``environment`` has a default.
             device_secrets: The same, for values that are also hidden in logs and debug output.
+            confirm: The harms that you accept, without which the deploy is refused: to
+                ``"replace"`` the deployment of another file (passing ``name`` implies it), to
+                install a ``"rejected"`` revision or model again, or a canary that takes
+                ``"all-messages"`` or must ``"discard-context"`` changes.
             wait_s: How long to wait for the deployment to start; see `Deployment.wait`.
 
         Raises:
@@ -133,9 +139,11 @@ class FlowDeployments(BaseFlow):
                  "partition_key": partition_key, "bring_packages": bring_packages,
                  "when_alone": when_alone, "each": each}  # fmt: skip
         placement = {key: value for key, value in fields.items() if value is not None}
+        consents = [*read_consents(confirm), "dead-letter", *(["replace"] if name else [])]
         name = name or self.name
         self.hand_over(
             name,
+            confirm=cast("list[Consent]", consents),
             placement=connect(space=space).amended(name, placement) if placement else None,
             environment=environment,
             strict=strict,
@@ -167,6 +175,7 @@ class FlowDeployments(BaseFlow):
         public: bool | None = None,
         device_environment: ValuesByDevice | None = None,
         device_secrets: ValuesByDevice | None = None,
+        confirm: Sequence[Consent] | None = None,
     ) -> str:
         """Deploy the flow without waiting for it to start, and return the deployment name.
 
@@ -183,6 +192,7 @@ class FlowDeployments(BaseFlow):
             public: Whether its webhooks may be open to the network without a password.
             device_environment: Variables by device name.
             device_secrets: Secrets by device name.
+            confirm: All harms that are accepted. If None, those that only cause a warning.
 
         Raises:
             FlowInvalidError: The flow has errors; nothing was deployed.
@@ -197,11 +207,13 @@ class FlowDeployments(BaseFlow):
         entries = portable(self._with_snapshots(required=True), self.registry, strict=strict)
         check_server(connect(space=space), entries, self._backend)
         deployed = connect(space=space).deploy(
-            name, entries, placement, environment, strict=strict, kind=kind, rollout=rollout,
+            name, entries, placement, environment, confirm=confirm,
+            strict=strict, kind=kind, rollout=rollout,
             device_environment=device_environment, device_secrets=device_secrets,
             sandbox=sandbox, grants=grants, public=public, **({} if space else self._origin()),
         )  # fmt: skip
         notes = [deployed.get("folder_note"), *deployed.get("warnings", ())]
+        notes.append((deployed.get("rollout") or {}).get("note"))
         if kind == "nodes" and deployed["revision"] > 1 and restart_kind(self) != kind:
             notes.append(
                 "Unchanged nodes do not read their tables again, so results may be those of the "
@@ -241,6 +253,7 @@ class FlowDeployments(BaseFlow):
         replicas: int | None = None,
         environment: Mapping[str, Any] | None = None,
         rollout: Rollout = DEFAULT_ROLLOUT,
+        confirm: Confirm = (),
         space: str = "",
     ) -> Deployment:
         """Print the differences and promote the deployed flow; see `Deployment.promote`.
@@ -255,5 +268,6 @@ class FlowDeployments(BaseFlow):
         from vgd_kernel.features.deployments.notebook.deployment import Deployment
 
         return Deployment(name or self.name, space).promote(
-            to, on=on, each=each, replicas=replicas, environment=environment, rollout=rollout
-        )
+            to, on=on, each=each, replicas=replicas, environment=environment, rollout=rollout,
+            confirm=confirm,
+        )  # fmt: skip

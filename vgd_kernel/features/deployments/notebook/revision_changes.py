@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -24,7 +24,8 @@ if TYPE_CHECKING:
 Json = Mapping[str, Any]
 
 
-def deployments_of(flow: Flow, space: str) -> Iterator[Copy]:
+def deployments_of(flow: Flow, space: str, hand_over: Callable[..., object]) -> Iterator[Copy]:
+    """``hand_over`` updates a deployment, and takes the arguments of `Flow.hand_over`."""
     client = connect(space=space) if space else known_server()
     if client is None:
         return
@@ -38,7 +39,7 @@ def deployments_of(flow: Flow, space: str) -> Iterator[Copy]:
             f"revision {status['revision']}",
             outline(revision["flow"], flow.registry),
             outline(entries, flow.registry),
-            partial(flow.hand_over, name, strict=revision["strict"], kind=kind, space=space),
+            partial(hand_over, name, strict=revision["strict"], kind=kind, space=space),
             is_stopped=status["desired"] != "running",
         )
 

@@ -3,13 +3,14 @@
 A *deployment* is a revision that is not a rollback; it has *failed* if it could not run or was
 rolled back. An *incident* is an outage of a flow that had been running, or the life of a failed
 revision; MTTR is their mean length. *Availability* is the share of the monitored time in which
-every partition had a running replica that was not degraded. Time does not count while a flow is
-stopped. Time without a server is an outage, unless the next server finds the flow still running.
+every partition had a running replica that was not degraded, times the share of messages that did
+not fail. Time does not count while a flow is stopped. Time without a server is an outage, unless
+the next server finds the flow still running.
 
 `last_good` finds the newest earlier revision that worked.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any, Literal
 
 from pydantic import BaseModel, Field
@@ -32,12 +33,15 @@ class Day(BaseModel):
     """Seconds of one day (UTC) in which a revision was watched, was down, and broke a limit.
 
     ``degraded_s`` is the part of ``down_s`` in which it ran with nodes that did not work.
+    ``failed`` counts those of its ``messages`` that had an unhandled error or a 5xx response.
     """
 
     watched_s: float = 0.0
     down_s: float = 0.0
     degraded_s: float = 0.0
     unhealthy_s: float = 0.0
+    messages: float = 0.0
+    failed: float = 0.0
 
 
 class Outcome(BaseModel):
@@ -107,6 +111,12 @@ class Outcome(BaseModel):
         if len(self.days) > MAX_DAYS:
             del self.days[min(self.days)]
 
+    def count(self, now: float, counts: Mapping[str, float]) -> None:
+        """Add the messages of a slice; see `deployments.questions`."""
+        day = self.days.setdefault(int(now // DAY_S), Day())
+        day.messages += counts.get("messages", 0)
+        day.failed += max(counts.get("uncaught", 0), counts.get("status_5xx", 0))
+
     def recover(self, now: float, seconds: float) -> None:
         """Count an incident that has ended."""
         self.incidents = [*self.incidents[1 - MAX_INCIDENTS :], (now, seconds)]
@@ -116,13 +126,21 @@ class Outcome(BaseModel):
         return {
             **self.model_dump(exclude={"days", "seen", "incidents", "course"}),
             "failed": self.has_failed,
-            "availability": _rest(sum(day.down_s for day in days), watched_s),
+            "availability": _availability(days),
             "healthy": _rest(sum(day.unhealthy_s for day in days), watched_s),
         }
 
 
 def _rest(part_s: float, whole_s: float) -> float | None:
     return 1 - part_s / whole_s if whole_s else None
+
+
+def _availability(days: Collection[Day]) -> float | None:
+    uptime = _rest(sum(day.down_s for day in days), sum(day.watched_s for day in days))
+    successes = _rest(sum(day.failed for day in days), sum(day.messages for day in days))
+    if uptime is None or successes is None:
+        return uptime
+    return uptime * max(0.0, successes)  # the parts of one message may fail separately
 
 
 def figures(outcomes: Iterable[Outcome], now: float, days: float) -> dict[str, Any]:
@@ -144,7 +162,7 @@ def figures(outcomes: Iterable[Outcome], now: float, days: float) -> dict[str, A
         "change_failure_rate": failed / len(changes) if changes else None,
         "incidents": len(repairs),
         "mttr_s": sum(repairs) / len(repairs) if repairs else None,
-        "availability": _rest(sum(day.down_s for day in times), watched_s),
+        "availability": _availability(times),
         "healthy": _rest(sum(day.unhealthy_s for day in times), watched_s),
     }
 

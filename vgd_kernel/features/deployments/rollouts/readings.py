@@ -6,7 +6,7 @@ import asyncio
 import logging
 import time
 from collections import Counter, deque
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any
@@ -57,10 +57,14 @@ class Readings:
 
     Attributes:
         failures: The expression failures in the last reading.
+        error: The last error of the newest revision that nothing has handled, as a sentence.
     """
 
-    def __init__(self, controller: Controller) -> None:
+    def __init__(self, controller: Controller, on_slice: Callable[[int, Counts], None]) -> None:
+        """``on_slice`` gets a revision's number and its new counts."""
         self.failures: dict[str, str] = {}
+        self.error = ""
+        self._on_slice = on_slice
         self._controller = controller
         self._marks: dict[str, tuple[int, Counts]] = {}  # epoch and counts, by replica
         self._past: deque[tuple[float, int, Counts]] = deque()  # time, revision, slice
@@ -150,6 +154,9 @@ class Readings:
             for id, text in answers.get(copy.id, {}).get("failures", {}).items()
             if text
         }
+        newest = (c for c in canaries or stables if c.runs == spec.row.revision and c.id in answers)
+        if errors := [answers[copy.id]["error"] for copy in newest]:
+            self.error = max(errors)
         shifts = None
         if stables and all(copy.id in answers for copy in stables):
             shifts = [shift for copy in stables for shift in answers[copy.id]["shifts"]]
@@ -162,7 +169,10 @@ class Readings:
         self._marks |= {copy.id: (copy.epoch, answers[copy.id]["counts"]) for copy in copies}
         now_s = time.monotonic()
         if len(revisions := {copy.runs for copy in stables}) == 1:
-            self._past.append((now_s, revisions.pop(), stable))
+            self._past.append((now_s, revision := revisions.pop(), stable))
+            self._on_slice(revision, stable)
+        if canaries:
+            self._on_slice(spec.row.revision, canary)
         while self._past and self._past[0][0] < now_s - PAST_S:
             self._past.popleft()
         return Reading(stable, canary, shifts, self.failures, is_drained)

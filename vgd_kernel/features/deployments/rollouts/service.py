@@ -14,9 +14,11 @@ import time
 from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.canary import canary_partition
+from vgd_kernel.features.deployments.consents import Harm
 from vgd_kernel.features.deployments.control.catalog import Catalog
 from vgd_kernel.features.deployments.control.journals import Journals
 from vgd_kernel.features.deployments.control.placement_events import Restart
@@ -32,7 +34,7 @@ from vgd_kernel.features.deployments.replicas import (
     partition_of,
 )
 from vgd_kernel.features.deployments.rollouts.behavior import Behavior
-from vgd_kernel.features.deployments.rollouts.goals import Goal, goals_of
+from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal, goals_of
 from vgd_kernel.features.deployments.rollouts.history import OutcomeHistory
 from vgd_kernel.features.deployments.rollouts.judge import Check, Trial, health
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
@@ -147,6 +149,9 @@ class Rollouts:
         """Return the outcome of a deployment's newest revision; None when there is none."""
         return next(reversed(self._history.of(name)), None)
 
+    def outcomes(self, name: str) -> Sequence[Outcome]:
+        return self._history.of(name)
+
     def in_progress(self, name: str) -> bool:
         return any(outcome.course for outcome in self._history.of(name)[-2:])
 
@@ -258,8 +263,20 @@ class Rollouts:
 
     def _monitor(self, name: str) -> Monitor:
         if name not in self._monitors:
-            self._monitors[name] = Monitor(Readings(self._controller))
+            self._monitors[name] = Monitor(Readings(self._controller, partial(self._count, name)))
         return self._monitors[name]
+
+    def _count(self, name: str, revision: int, counts: Counts) -> None:
+        outcomes = self._history.of(name)
+        if 0 < revision <= len(outcomes) and counts.keys() & {"messages", "uncaught"}:
+            outcomes[revision - 1].count(self._clock(), counts)
+            self._history.touch(outcomes[revision - 1])
+
+    async def update_counts(self, name: str) -> None:
+        """Count the latest messages for the availability; a rollout does so every second."""
+        if (outcome := self.outcome(name)) and not self.in_progress(name):
+            spec, goals = self._catalog.get(name), await self._goals(name, outcome.revision)
+            await self._monitor(name).readings.read(spec, goals, is_routine=True)
 
     async def _goals(self, name: str, number: int) -> tuple[Goal, ...]:
         monitor = self._monitor(name)
@@ -346,12 +363,22 @@ class Rollouts:
                 f"rollout finish {name}` or `vgd rollout abort {name}`."
             )
 
-    async def add(self, draft: Revision, plan: RolloutPlan | None, **facts: Any) -> None:
+    async def harms(self, draft: Revision, plan: RolloutPlan | None) -> list[Harm]:
+        """Return the harm that a canary would do, if the plan has one; raises as `add` does."""
+        if plan is None or not plan.splits or self.outcome(draft.deployment) is None:
+            return []
+        await self._plan_for(draft, plan)
+        return (await self._divide(await self._base_of(draft, plan), draft, plan)).harms()
+
+    async def add(
+        self, draft: Revision, plan: RolloutPlan | None, *, may_take_all: bool = True, **facts: Any
+    ) -> None:
         """Store a new revision with its rollout. The caller holds the lock and places replicas.
 
         Args:
             draft: The revision; its number and time are assigned here.
             plan: The rollout plan; None for waves on a group of devices, otherwise ``at-once``.
+            may_take_all: See `RolloutState`.
             facts: Additional fields of its `Outcome`.
         """
         name, before = draft.deployment, self.outcome(draft.deployment)
@@ -376,6 +403,9 @@ class Rollouts:
         elif plan.strategy != "at-once":
             outcome.strategy, outcome.verdict = plan.strategy, "judging"
             outcome.course = await self._begin(revision, plan)
+            outcome.course.may_take_all = may_take_all
+        else:
+            await self.update_counts(name)  # a deploy resets the replicas' counters
         if before is not None:
             await self._history.write([outcome])
         await asyncio.to_thread(
@@ -394,7 +424,7 @@ class Rollouts:
         self._history.append(outcome)
         self._update_catalog(outcome)
         monitor = self._monitor(name)
-        monitor.checks, monitor.looked_s = [], time.monotonic()
+        monitor.checks, monitor.looked_s, monitor.readings.error = [], time.monotonic(), ""
         if before is None and (facts or outcome.text):
             await self._history.write([outcome])
         if outcome.course is not None and outcome.course.note:
@@ -458,7 +488,9 @@ class Rollouts:
         return plan
 
     async def roll_back(self, old: Revision, owner: str, reason: str) -> None:
-        """Roll back to a revision, and count the replaced one as failed. Locking is as in `add`.
+        """Roll back to a revision. Locking is as in `add`.
+
+        The replaced revision counts as failed, unless the restored one has failed itself.
 
         Raises:
             DeploymentStateError: A rollout is in progress that began from another revision.
@@ -470,7 +502,8 @@ class Rollouts:
             return
         self.refuse_during(old.deployment)
         await self._restore(old, owner)
-        if old.number != outcome.revision:
+        has_failed = self._history.of(old.deployment)[old.number - 1].has_failed
+        if old.number != outcome.revision and not has_failed:
             outcome.verdict, outcome.ended = "rolled back", self._clock()
             outcome.text = f"Revision {outcome.revision} was rolled back: {reason}."
             self._history.end_failed(outcome)
@@ -500,11 +533,14 @@ class Rollouts:
 
     # -- stepping a rollout --------------------------------------------------------------------
 
-    async def _begin(self, new: Revision, plan: RolloutPlan) -> RolloutState:
-        """Create the rollout state for a revision that is about to be added."""
+    def _copies(self, name: str) -> list[Copy]:
+        item = self._controller.machine.items.get(name)
+        return list(item.wanted()) if item is not None else []
+
+    async def _base_of(self, new: Revision, plan: RolloutPlan) -> Revision:
+        """Return the revision that a rollout would begin from."""
         name = new.deployment
-        spec, item = self._catalog.get(name), self._controller.machine.items.get(name)
-        copies = list(item.wanted()) if item is not None else []
+        spec, copies = self._catalog.get(name), self._copies(name)
         # the newest revision may have been refused, leaving an older one running
         base = min((c.runs for c in copies if c.phase == "running"), default=spec.row.revision)
         if plan.strategy == "waves":  # use the majority's revision, not a straggler's
@@ -512,6 +548,19 @@ class Rollouts:
             base = max(sorted(votes, reverse=True), key=votes.__getitem__, default=base)
         old = await asyncio.to_thread(self._store[DeploymentTable].revision, name, base)
         assert old is not None, f"{name}: what runs is in the store"
+        return old
+
+    async def _divide(self, old: Revision, new: Revision, plan: RolloutPlan) -> SplitPlan:
+        copies, when_alone = self._copies(new.deployment), self._controller.machine.when_alone
+        if any(copy.phase in ("stopped", "failed") for copy in copies):
+            return SplitPlan(note=f"Switched in place: revision {old.number} is not running.")
+        pinned = {partition_of(copy.id) for copy in copies if when_alone(copy) == "here"}
+        return await asyncio.to_thread(plan_split, old, new, plan.key, installed(), pinned)
+
+    async def _begin(self, new: Revision, plan: RolloutPlan) -> RolloutState:
+        """Create the rollout state for a revision that is about to be added."""
+        name, old = new.deployment, await self._base_of(new, plan)
+        spec, copies, base = self._catalog.get(name), self._copies(name), old.number
         former, goals = await asyncio.to_thread(lambda: (goals_of(old.flow), goals_of(new.flow)))
         readings = self._monitor(name).readings
         if plan.strategy == "waves":
@@ -522,13 +571,7 @@ class Rollouts:
             rollout.take_baseline(await readings.ask(central, former))
             return rollout
         await readings.read(spec, former)
-        division = SplitPlan()
-        if plan.splits and any(copy.phase in ("stopped", "failed") for copy in copies):
-            division = SplitPlan(note=f"Switched in place: revision {base} is not running.")
-        elif plan.splits:
-            when_alone = self._controller.machine.when_alone
-            pinned = {partition_of(copy.id) for copy in copies if when_alone(copy) == "here"}
-            division = await asyncio.to_thread(plan_split, old, new, plan.key, installed(), pinned)
+        division = await self._divide(old, new, plan) if plan.splits else SplitPlan()
         ends = await asyncio.to_thread(ends_of, old.flow, new.flow)
         if not division.sources and any(each.get("messages") for each in readings.past(base)):
             ids = [end.old for end in ends]
@@ -625,6 +668,8 @@ class Rollouts:
         fields: dict[str, Any] = {"course": rollout, "checks": rollout.checks}
         if rollout.ruling != before.ruling:
             text = rollout.verdict_text(outcome.revision)
+            if rollout.ruling == "rolled back":
+                text = f"{text} {self._monitor(name).readings.error}".rstrip()
             fields |= {"verdict": rollout.ruling, "text": text, "ended": self._clock()}
         split = split_of(rollout, outcome.revision)
         has_moved = split != self._catalog.splits.get(name)

@@ -7,9 +7,11 @@ from contextlib import suppress
 from dataclasses import dataclass
 
 from vgd_kernel.engine.planning.differences import References, differences
+from vgd_kernel.features.deployments.consents import Harm
 from vgd_kernel.features.deployments.flow_checks import contexts_of
 from vgd_kernel.features.deployments.partition_map import is_answering, with_ends_marked
 from vgd_kernel.features.deployments.partitions import Cut, cut
+from vgd_kernel.features.deployments.shifted_ids import shifted_ids
 from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.model.document.expand import LISTENERS, expand
 from vgd_kernel.model.document.wiring import is_node, wires_of
@@ -30,6 +32,11 @@ _STATEFUL = frozenset(
 _OWN_CONTEXT = re.compile(r"\b(?:context|state)\s*(?:\.\s*\w|\[)")
 """Matches the use of node state in the code of a function or python node."""
 
+_SETS_CONTEXT = re.compile(
+    r"\b(?:flow|global_?)\s*\.\s*set\b|\b(?:context|state)\s*(?:\.\s*(?!get\b|keys\b)\w|\[)"
+)
+"""Matches code that may change a context or a node's state."""
+
 STATE_STAYS = (
     "State does not move with a key: the canary starts with a copy of the contexts, and its "
     "changes are discarded when it ends."
@@ -44,11 +51,20 @@ class SplitPlan:
         sources: The IDs of the nodes after which it is split; empty if the flow cannot be split.
         key: The ``msg`` property that selects the revision; empty for round-robin.
         note: Why it cannot be split, or a caveat of splitting it.
+        writer: A node of the canary that changes a context, as messages name it; or empty.
     """
 
     sources: tuple[str, ...] = ()
     key: str = ""
     note: str = ""
+    writer: str = ""
+
+    def harms(self) -> list[Harm]:
+        if not self.sources:
+            text = f"This canary takes all messages at once. {self.note}"
+            return [Harm("all-messages", text)]
+        text = f"The changes that {self.writer} makes to a context in this canary are discarded"
+        return [Harm("discard-context", f"{text}, even if it passes.")] if self.writer else []
 
 
 def plan_split(
@@ -88,11 +104,14 @@ def plan_split(
             f"{mention(stateful)} is stateful, so related messages must reach the same "
             "revision; specify a key, such as topic"
         )
+    if any(_is_stateful(flows[0].get(id, {"type": ""})) for id in shifted_ids(old.flow, new.flow)):
+        reasons.append("the generated IDs of stateful nodes have shifted; give new nodes a name")
     if not any(True for id in sources[1] for _ in wires_of(flows[1][id])):
         reasons.append("the flow has no wired source, such as an inject or mqtt in node")
     if reasons:
         return SplitPlan(note=f"Switched in place: {reasons[0]}.")
-    return SplitPlan(tuple(sorted(sources[1])), key, STATE_STAYS if stateful else "")
+    writer = next((mention(entry) for entry in flows[1].values() if _sets_context(entry)), "")
+    return SplitPlan(tuple(sorted(sources[1])), key, STATE_STAYS if stateful else "", writer)
 
 
 def running_nodes(entries: list[Entry]) -> dict[str, Entry]:
@@ -117,6 +136,15 @@ def _is_source(entry: Entry, registry: Registry) -> bool:
 def _is_stateful(entry: Entry) -> bool:
     code = json.dumps([entry.get("func"), entry.get("code")])
     return has_type(entry, *_STATEFUL) or bool(contexts_of(entry) or _OWN_CONTEXT.search(code))
+
+
+def _sets_context(entry: Entry) -> bool:
+    rules = entry.get("rules") if has_type(entry, "change") else None
+    targets = [entry.get("fieldType")]  # of a template
+    for rule in rules if isinstance(rules, list) else ():
+        targets += [rule.get("pt"), rule.get("tot") if rule.get("t") == "move" else None]
+    code = f"{entry.get('func', '')}\n{entry.get('code', '')}"
+    return "flow" in targets or "global" in targets or bool(_SETS_CONTEXT.search(code))
 
 
 def _unlike_placements(before: Cut, after: Cut, sources: set[str]) -> Iterator[str]:

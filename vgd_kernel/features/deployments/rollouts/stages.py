@@ -12,10 +12,11 @@ from __future__ import annotations
 import asyncio
 import json
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.deployments.consents import CONSENTS, Consent
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.store.deployments import Revision
@@ -178,6 +179,7 @@ async def promote(
     plan: RolloutPlan | None,
     owner: str,
     revision: int | None,
+    confirm: Collection[Consent] = CONSENTS,
 ) -> dict[str, Any]:
     """Execute a promotion, and return the stage's deployment.
 
@@ -185,6 +187,7 @@ async def promote(
         promotion: See `prepare`.
         plan: The rollout plan in the stage.
         revision: The revision that the user reviewed; None to skip that check.
+        confirm: The harms that the user accepts.
 
     Raises:
         DeploymentStateError: The promotion is blocked, or there is a newer revision.
@@ -217,5 +220,6 @@ async def promote(
         grants=tested.grants if is_new and not source.origin.by_guest else None,
         rollout=plan,
         models=source.models,
+        confirm=confirm,
         facts={"stage": promotion.stage, "promoted_from": f"{source.deployment}@{source.number}"},
     )

@@ -85,6 +85,7 @@ class RolloutState(BaseModel):
         base: The revision that ran before.
         sources: The IDs of the nodes after which traffic is split; empty if switched in place.
         note: Why traffic is not split, or a caveat of splitting it.
+        may_take_all: The user has confirmed that a canary that cannot start replaces the old one.
         known_problems: The nodes that the old revision also had to skip.
         phase: See the module.
         phase_s: The time in this phase.
@@ -104,6 +105,7 @@ class RolloutState(BaseModel):
     base: int
     sources: tuple[str, ...] = ()
     note: str = ""
+    may_take_all: bool = True
     known_problems: tuple[str, ...] = ()
     phase: Phase = "starting"
     phase_s: float = 0.0
@@ -201,6 +203,8 @@ class RolloutState(BaseModel):
         why = observation.obstacle or "it did not start"
         if observation.is_ready:
             self._enter("judging")
+        elif self.phase_s > START_LIMIT_S and self.sources and not self.may_take_all:
+            self._rule("aborted", f"no worker could run the canary ({why})")
         elif self.phase_s > START_LIMIT_S and self.sources:
             self.sources, self.note = (
                 (),

@@ -12,6 +12,7 @@ from vgd_kernel.app import Platform, check_flow
 from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.audit.differences import NODES, Facts, Hidden
 from vgd_kernel.features.audit.extension import StoredWatch, node_facts
+from vgd_kernel.features.deployments.consents import IMPLIED, Consent
 from vgd_kernel.features.deployments.control.placement_events import Move
 from vgd_kernel.features.deployments.device_values import Changes
 from vgd_kernel.features.deployments.partition_map import MAIN
@@ -44,6 +45,7 @@ class DeploymentBody(Body):
     public: bool | None = None
     device_environment: Changes | None = None
     device_secrets: Changes | None = None
+    confirm: tuple[Consent, ...] = IMPLIED
 
 
 class ScaleBody(Body):
@@ -63,6 +65,7 @@ class RollbackBody(Body):
     """The revision to go back to."""
 
     revision: int
+    confirm: tuple[Consent, ...] = IMPLIED
 
 
 async def guard_stage(handler: VGDHandler, platform: Platform, name: str) -> None:
@@ -126,6 +129,7 @@ class DeploymentHandler(VGDHandler):
             origin=origin,
             device_environment=body.device_environment,
             device_secrets=body.device_secrets,
+            confirm=body.confirm,
         )
         self.answer(deployed, 201 if deployed["revision"] == 1 else 200)
 
@@ -184,8 +188,8 @@ class RollbackHandler(VGDHandler):
     async def post(self, name: str) -> None:
         """Deploy an older revision again, as a new revision."""
         body = self.body(RollbackBody)
-        platform = await self.platform()
-        self.answer(await platform[Deployments].rollback(name, body.revision, owner=self.user))
+        rollback = (await self.platform())[Deployments].rollback
+        self.answer(await rollback(name, body.revision, owner=self.user, confirm=body.confirm))
 
 
 class DeploymentWatch(StoredWatch):

@@ -4,6 +4,7 @@ from pydantic import Field
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 
+from vgd_kernel.features.deployments.consents import IMPLIED, Consent
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.rollouts.outcomes import MAX_DAYS
 from vgd_kernel.features.deployments.rollouts.stages import PromotionPlan, prepare, promote
@@ -28,6 +29,7 @@ class PromotionBody(StageBody):
 
     rollout: RolloutPlan | None = None
     revision: int | None = None
+    confirm: tuple[Consent, ...] = IMPLIED
 
 
 class FinishHandler(VGDHandler):
@@ -52,6 +54,7 @@ class HistoryHandler(VGDHandler):
     async def get(self, name: str) -> None:
         """Return the outcome of each revision, and the recent metrics."""
         platform = await self.platform()
+        await platform[Deployments].rollouts.update_counts(name)
         self.answer(platform[Deployments].rollouts.history(name, _days(self)))
 
 
@@ -83,6 +86,7 @@ class PromotionHandler(VGDHandler):
                 plan=body.rollout,
                 owner=self.user,
                 revision=body.revision,
+                confirm=body.confirm,
             )
         )
 

@@ -35,12 +35,14 @@ class Transfer:
     Attributes:
         keys: Maps each key to its key in the target, or to None if both replicas drop it.
         is_copy: The source keeps the values too.
+        values: Values to write into the target.
     """
 
     source: str
     target: str
     keys: Mapping[StateKey, StateKey | None]
     is_copy: bool = False
+    values: Mapping[StateKey, bytes] = field(default_factory=dict)
 
 
 class StateTable:
@@ -88,6 +90,7 @@ class StateTable:
                     "SELECT ?, deployment, epoch, '' FROM copy WHERE id = ?",
                     (each.target, each.source),
                 )
+                added += [(each.target, *map(_bytes, k), data) for k, data in each.values.items()]
                 for key, new_key in each.keys.items():
                     source = (each.source, *map(_bytes, key))
                     target = (each.target, *map(_bytes, new_key or key))

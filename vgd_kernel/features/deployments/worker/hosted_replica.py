@@ -86,6 +86,7 @@ class HostedFlow:
         self._reported_inputs: object = None  # what that reading was computed from
         self._is_held = False
         self._failing: FailingNodes | None = None
+        self._earlier_errors: dict[str, int] = {}  # by node, before this revision
         self._watchers: dict[object, PushFrame] = {}
         self._frames: LiveFrames | None = None
         self._frame_handle: asyncio.TimerHandle | None = None
@@ -175,6 +176,7 @@ class HostedFlow:
             self.wires.wires.renew(order.epoch)
             self.wires.apply_wiring(order.wiring)
         self._end_counters(is_reset=False)  # those of removed nodes are gone afterward
+        errors = {id: each.errors for id, each in self.run.counters().items() if each.errors}
         try:
             deployed = await self.run.deploy(document, kind, strict=order.strict)
             if text := deployed.warning:
@@ -188,6 +190,8 @@ class HostedFlow:
         else:
             if self._failing is not None and order.flow != self.order.flow:
                 self._failing.reset()
+            if order.revision != self.order.revision:
+                self._earlier_errors = {id: n for id, n in errors.items() if self.run.plan_of(id)}
             self.order, self.document = order, document
             if self.wires is not None:
                 self.wires.take(order.wiring, self.run)
@@ -295,7 +299,14 @@ class HostedFlow:
         frames = self.inspection.frames()
         whole = frames.next_frame(whole=True)
         frames.close()
-        return whole or {"kind": "live", "nodes": {}, "events": []}
+        return self._of_revision(whole or {"kind": "live", "nodes": {}, "events": []})
+
+    def _of_revision(self, frame: dict[str, Any]) -> dict[str, Any]:
+        """Remove the errors of earlier revisions from a frame; nodes keep their counters."""
+        for id, count in self._earlier_errors.items():
+            for node in filter(None, (frame["nodes"].get(id), frame.get("metrics", {}).get(id))):
+                node["errors"] = max(0, node["errors"] - count)
+        return frame
 
     def follow(self, key: object, push: PushRecords, *, after: int) -> None:
         """Push the buffered records after a number, then every new batch, until `leave`."""
@@ -379,5 +390,6 @@ class HostedFlow:
     def _push_frame(self) -> None:
         frame = self._frames.next_frame() if self._frames is not None else None
         if frame is not None:
+            self._of_revision(frame)
             for push in tuple(self._watchers.values()):
                 push(frame)

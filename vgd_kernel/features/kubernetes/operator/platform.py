@@ -8,6 +8,7 @@ from typing import Any
 
 import httpx
 
+from vgd_kernel.features.deployments.consents import CONSENTS
 from vgd_kernel.features.kubernetes.api import Json
 from vgd_kernel.features.kubernetes.operator.spec import ResourceError
 from vgd_kernel.model.errors import ServerError
@@ -54,7 +55,8 @@ class Platform:
         Raises:
             ResourceError: The server has found errors in the flow.
         """
-        answer = await self._send("PUT", f"deployments/{name}", request)
+        # nobody can be asked, and the resource states what is to run
+        answer = await self._send("PUT", f"deployments/{name}", {**request, "confirm": CONSENTS})
         if answer.status_code == httpx.codes.BAD_REQUEST:
             raise _refusal(answer.json())
         return _checked(answer)

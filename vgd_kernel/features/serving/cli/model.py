@@ -8,12 +8,14 @@ import json
 import re
 import signal
 from datetime import datetime
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.cli.options import read_pairs
 from vgd_kernel.cli.remote import print_rows, take_json
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.features.deployments.cli.confirmation import add_confirm, confirmed
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.settings import (
     Settings,
@@ -61,6 +63,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     use = verbs.add_parser("use", help="switch versions, or split traffic between them")
     use.add_argument("name", metavar="NAME")
     use.add_argument("versions", nargs="+", metavar="VERSION", help="2, or 1=90 2=10, or latest")
+    add_confirm(use, ("rejected",))
     remove = verbs.add_parser("remove", help="remove a version that nothing uses")
     remove.add_argument("name", metavar="NAME")
     remove.add_argument("version", type=int, metavar="VERSION")
@@ -155,7 +158,10 @@ def _versions(registry: Registry, arguments: argparse.Namespace) -> list[Version
         options = {"name": name, "server": arguments.server, "trust": tuple(arguments.trust)}
         return [import_model(registry, source, whole_environment(), **options)]
     if arguments.verb == "use":
-        traffic = registry.use(name, _weights(arguments.versions))
+        from vgd_kernel.features.serving.usage import Usage
+
+        use = partial(Usage(registry).use, name, _weights(arguments.versions))
+        traffic = confirmed(use, arguments.confirm)
         return [registry.version(name, number) for number in traffic]
     return [
         each for name in ([name] if name else registry.names()) for each in registry.versions(name)

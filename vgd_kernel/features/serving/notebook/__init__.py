@@ -6,7 +6,7 @@ import inspect
 import os
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal
 from weakref import WeakSet
 
 from vgd_kernel.features.serving.batching import BATCH_ROWS
@@ -131,13 +131,18 @@ class ModelRegistry:
         Usage(self._registry).remove(name, number)
 
     def use(
-        self, name: str, versions: int | Version | Mapping[int, float] | None = None
+        self,
+        name: str,
+        versions: int | Version | Mapping[int, float] | None = None,
+        *,
+        confirm: Literal["rejected"] | None = None,
     ) -> Traffic:
         """Switch to a version, split the traffic (``{1: 90, 2: 10}``), or follow the newest (None).
 
         Services started with `serve` have switched by the time this returns. Other services and
         running flows switch within about a second. That includes all devices of a deployment, at
-        once; a deployment in a rollout switches when that has ended.
+        once; a deployment in a rollout switches when that has ended. A version that a deployment
+        has rolled back needs ``confirm="rejected"``.
 
         Returns:
             The traffic share of each version.
@@ -147,7 +152,8 @@ class ModelRegistry:
         """
         versions = versions.version if isinstance(versions, Version) else versions
         weights = versions if isinstance(versions, Mapping | None) else {versions: 1.0}
-        traffic = self._registry.use(name, {int(v): w for v, w in (weights or {}).items()})
+        weights = {int(v): w for v, w in (weights or {}).items()}
+        traffic = Usage(self._registry).use(name, weights, [confirm] if confirm else [])
         for service in self._services:
             service.refresh()
         return traffic

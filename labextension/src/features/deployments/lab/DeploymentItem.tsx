@@ -67,7 +67,7 @@ export function DeploymentItem({ deployment }: { readonly deployment: Deployment
       ))}
       <UrlList of={deployment} />
       <Actions deployment={deployment} change={change} />
-      <RequestError refused={change.refused} />
+      <RequestError {...change} />
       <Pages
         of={name}
         pages={[

@@ -102,7 +102,7 @@ export function PromotionForm({ deployment, change }: PageProps): JSX.Element {
           disabled={change.busy || !promotion || promotion.obstacles.length > 0}
           data-testid="promote"
           onClick={() => {
-            const body = { to, environment, rollout, revision: promotion?.revision };
+            const body = { to, environment, rollout, revision: promotion?.revision, confirm: [] };
             change.ask('POST', ['deployments', name, 'promotion'], body);
           }}
         >

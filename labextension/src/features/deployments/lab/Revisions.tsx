@@ -59,14 +59,17 @@ export function Revisions({ deployment, change }: PageProps): JSX.Element {
               ) : mayChange && !rolling ? (
                 <button
                   type="button"
-                  aria-label={`Roll back to revision ${number}`}
+                  aria-label={`Restore revision ${number}`}
                   disabled={change.busy}
                   data-testid={`rollback-${number}`}
                   onClick={() => {
-                    change.ask('POST', ['deployments', name, 'rollback'], { revision: number });
+                    change.ask('POST', ['deployments', name, 'rollback'], {
+                      revision: number,
+                      confirm: []
+                    });
                   }}
                 >
-                  Roll back
+                  Restore
                 </button>
               ) : null}
               <p>

@@ -12,6 +12,7 @@ import {
   type Deployment,
   type Workers
 } from '../model/cluster.js';
+import { consentRequest } from '../../../model/consent.js';
 import { isObject, textOf, type Json, type JsonObject } from '../../../model/entry.js';
 import { placesOf } from '../model/nodeWorkers.js';
 import { reasonOf } from '../../../model/reason.js';
@@ -81,7 +82,8 @@ export class DeploymentHost implements Deployer {
       if (space !== this.space) this.disconnect();
       if (name || space !== this.space) this.chosenName = name;
       this.space = space;
-      this.put({ placement, rollout, ...access });
+      // the dialog has said so if the name is taken
+      this.put({ placement, rollout, ...access }, name ? ['replace'] : []);
     },
     naming: async (space = this.space) => {
       const name = space === this.space ? this.name : this.options.name();
@@ -211,13 +213,32 @@ export class DeploymentHost implements Deployer {
     }
   }
 
-  private put(fields: JsonObject): void {
-    void this.attempt(async () => {
+  private put(fields: JsonObject, confirmed: readonly string[] = []): void {
+    void this.withConsent(confirmed, async confirm => {
       const { visit } = this.options;
       const { space, groupKey, name } = this;
-      const body = this.draft(space, fields);
+      const body = this.draft(space, { ...fields, confirm });
       await this.showChange(this.api.request('PUT', ['deployments', name], body), true);
       if (!visit) saveIds(groupKey, space ? [space, this.chosenName] : []);
+    });
+  }
+
+  /** Deploys. If the server wants more consents, asks the user, and deploys again with them. */
+  private async withConsent(
+    confirmed: readonly string[],
+    deploy: (confirm: string[]) => Promise<void>
+  ): Promise<void> {
+    await this.attempt(async () => {
+      try {
+        await deploy([...confirmed]);
+      } catch (error) {
+        const request = consentRequest(error);
+        if (!request) throw error;
+        this.options.live.say('warn', request.text, {
+          label: 'Deploy anyway',
+          run: () => void this.withConsent([...confirmed, ...request.consents], deploy)
+        });
+      }
     });
   }
 
@@ -264,9 +285,12 @@ export class DeploymentHost implements Deployer {
       const jobs = this.mayReadJobs ? await copies.jobs(api, this.mayRunJobs) : [];
       return [...(this.mayRead ? await copies.deployments() : []), ...jobs];
     }
-    await this.api.request('PUT', ['deployments', textOf(id)], this.draft(this.space, {}));
-    live.take({ kind: 'copies' });
-    await this.refresh();
+    await this.withConsent([], async confirm => {
+      const body = this.draft(this.space, { confirm });
+      await this.api.request('PUT', ['deployments', textOf(id)], body);
+      live.take({ kind: 'copies' });
+      await this.refresh();
+    });
     return null;
   }
 
@@ -310,8 +334,12 @@ export class DeploymentHost implements Deployer {
       this.refreshes.answered = sequence;
       if (!this.space) this.options.onList?.(deployments);
       const own = deployments.find(deployment => deployment.name === this.name);
-      if (own) this.show(own);
-      else if (!this.options.isHidden()) live.take(stateFrame(false, 'Not deployed', []));
+      if (own) {
+        this.show(own);
+        return;
+      }
+      if (this.stream && !this.options.visit) this.disconnect();
+      if (!this.options.isHidden()) live.take(stateFrame(false, 'Not deployed', []));
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       live.say('error', error.message);
@@ -415,9 +443,17 @@ export class DeploymentHost implements Deployer {
       onBreak: waitMs => {
         this.asking.lose();
         if (this.options.visit) void this.checkShare();
+        if (!this.options.isHidden()) {
+          const unknown = stateFrame(
+            live.state().running,
+            'Unknown · the server is unreachable',
+            []
+          );
+          live.take({ ...unknown, waits: true });
+        }
         const seconds = Math.round(waitMs / 1000) || 'less than 1';
         live.setBanner(
-          'The connection to the deployment was lost. It is still running on the server. ' +
+          'The connection to the server was lost, so the deployment may not be running. ' +
             `Reconnecting in ${seconds} s. You can still edit and save.`
         );
       }

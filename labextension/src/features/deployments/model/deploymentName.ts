@@ -10,8 +10,8 @@ export function deploymentName(path: string): string {
 /**
  * The name of a file's deployment, given the server's deployments.
  *
- * A renamed file keeps the deployment that names it as its source. A new file with the old name
- * gets a numbered name, so that deploying it does not replace the other.
+ * A renamed file keeps the deployment that names it as its source. If the usual name belongs to
+ * another file, this one gets a numbered name, so that deploying it does not replace the other.
  */
 export function deploymentOf(
   path: string,
@@ -27,10 +27,16 @@ export function deploymentOf(
   );
   if (only !== undefined && others.length === 0) return only;
   const source = sources.get(usual) ?? '';
-  if (!source.endsWith('.json') || deploymentName(source) === usual) return usual;
+  // `flow.save()` writes a notebook's flow into a file beside it
+  const isExport = !source.endsWith('.json') && folderOf(source) === folderOf(path);
+  if (!source || isExport) return usual;
   let number = 2;
   while (![undefined, path].includes(sources.get(`${usual}-${number}`))) number += 1;
   return `${usual}-${number}`;
+}
+
+function folderOf(path: string): string {
+  return path.slice(0, path.lastIndexOf('/') + 1);
 }
 
 /** Why a name is not allowed (`NAME_RULE` in `features/deployments/service.py`). */

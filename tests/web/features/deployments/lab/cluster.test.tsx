@@ -155,7 +155,7 @@ describe('the panel of the cluster', () => {
     expect(changes.map(([method, path, body]: unknown[]) => [method, path, body])).toEqual([
       ['POST', ['deployments', 'plant', 'stop'], undefined],
       ['POST', ['deployments', 'plant', 'scale'], { partition: 'vision', replicas: 2 }],
-      ['POST', ['deployments', 'plant', 'rollback'], { revision: 1 }],
+      ['POST', ['deployments', 'plant', 'rollback'], { revision: 1, confirm: [] }],
       ['DELETE', ['deployments', 'plant'], undefined],
       ['POST', ['workers', 'edge-1', 'drain'], { on: true }]
     ]);

@@ -6,6 +6,9 @@ const renamed = { name: 'untitled', source: 'a/cities.flow.json' };
 test.each([
   ['a/first.flow.json', [], 'first'],
   ['first.flow.json', [{ name: 'first', source: null }], 'first'],
+  ['b/flows.json', [{ name: 'flows', source: 'a/flows.json' }], 'flows-2'],
+  ['a/shop.flow.json', [{ name: 'shop', source: 'a/build.ipynb' }], 'shop'],
+  ['b/shop.flow.json', [{ name: 'shop', source: 'a/build.ipynb' }], 'shop-2'],
   ['a/cities.flow.json', [renamed], 'untitled'],
   ['a/cities.flow.json', [{ ...renamed, name: 'untitled.staging' }, renamed], 'untitled'],
   ['a/cities.flow.json', [renamed, { ...renamed, name: 'cities' }], 'cities'],
