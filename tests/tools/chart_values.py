@@ -21,6 +21,8 @@ _TYPES = {bool: "boolean", int: "integer", str: "string", list: "array", dict: "
 
 _LIMITS: dict[str, dict[str, Any]] = {
     "storage": {"pattern": r"^([0-9.]+([KMGTPE]i|[kMGTPE]|[eE][0-9]+)?)?$"},
+    "access": {"enum": ["", "paths", "nodeTypes"]},
+    "webhooks": {"enum": ["", "namespace", "anywhere"]},
     "podAnnotations": {"additionalProperties": {"type": "string"}},
     "shutdownDelaySeconds": {"minimum": 0},
     "webhookUrl": {"pattern": r"^(https?://([^{}]|\{service\})+)?$"},

@@ -22,8 +22,10 @@ crd:
 sandbox:
   # -- What runs in a sandbox (`VGD_CONFINE`). Spaces are also sandboxed. An empty value disables the sandbox.
   confine: deployments,jobs
-  # -- Node types that are allowed to access resources outside the sandbox. A flow's status lists any others that it needs.
-  nodes: mqtt-broker, http request, websocket-client, tcp *, udp *, influxdb, endpoint, call, chat model, a2a agent, read table, write table, notebook, job
+  # -- `paths`, the default: as on a new hub, flows read their folder, write to `output/`, and get more by their owners' grants. `nodeTypes`: no paths and no grants, and the file and network nodes are unrestricted.
+  access: ""
+  # -- Node types that are allowed to access resources outside the sandbox. With `nodeTypes`, it replaces the file and network nodes. A flow's status lists any others that it needs.
+  nodes: ""
   # -- Hosts that sandboxed code can connect to: `example.org:443, *.example.org`.
   network: ""
   # -- Pod environment variables that sandboxed flows can read, in addition to their `spec.secrets`.
@@ -58,7 +60,9 @@ affinity: {}
 networkPolicy:
   # -- Restrict access to the server, the spaces and the links between workers to the pods that need it.
   enabled: true
-  # -- Additional peers that can access the server (Prometheus, an ingress) and the workers' metrics.
+  # -- Who can call the HTTP routes of flow pods. `namespace`, the default: the pods of this namespace and the peers in `from`. `anywhere`: every source.
+  webhooks: ""
+  # -- Additional peers that can access the server and the flow pods, such as Prometheus or an ingress controller.
   from: []
 
 server:

@@ -41,6 +41,7 @@ def greeter(greeting: str) -> Json:
             {"type": "change", "config": {"name": "greet", "rules": rules}},
             {"type": "http response", "config": {"name": "answer"}},
         ],
+        "public": True,
         "connections": [{"from": "ask", "to": "greet"}, {"from": "greet", "to": "answer"}],
     }
 

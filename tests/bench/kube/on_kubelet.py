@@ -129,7 +129,8 @@ class Scenario:
             self.load("rows", keeps_alive=False),
             self.load("swapped", keeps_alive=False, interruptions=1),
         ):
-            self.helm("upgrade", CHART, f"image.tag={TAG}")
+            former = "sandbox.access=nodeTypes", "networkPolicy.webhooks=anywhere"
+            self.helm("upgrade", CHART, f"image.tag={TAG}", *former)
             self.await_reason("rows", "WaitingForVolume")
             assert self.pod_ids("rows") == before
             self.node.add_volumes(*(f"volume-{n}" for n in range(10)))
@@ -141,7 +142,7 @@ class Scenario:
         self.node.run("kubectl", "delete", "vgdflow/swapped")
 
     def scale_up(self) -> None:
-        self.node.apply(resource("slow", nodes=SLOW))
+        self.node.apply(resource("slow", nodes=SLOW, public=True))
         self.await_pods("slow", 1)
         assert self.node.get("persistentvolumeclaims", "home-flow-slow-0") is None
         with self.load("rows", "slow"):
@@ -155,11 +156,11 @@ class Scenario:
     def apply_what_the_image_cannot_run(self) -> None:
         before = self.pod_ids("slow")
         with self.load("slow"):
-            self.node.apply(resource("slow", nodes=SLOW + REPORT, replicas=2))
+            self.node.apply(resource("slow", nodes=SLOW + REPORT, replicas=2, public=True))
             assert "Revision 1 keeps" in self.await_reason("slow", "MissingPackages")["message"]
             served = len(self.accepted["slow"])
             wait_for(lambda: len(self.accepted["slow"]) > served + 100, "more responses")
-            self.node.apply(resource("slow", nodes=SLOW, replicas=2))
+            self.node.apply(resource("slow", nodes=SLOW, replicas=2, public=True))
             self.await_pods("slow", 2)
         assert self.pod_ids("slow") == before
 
@@ -187,9 +188,9 @@ class Scenario:
         self.node.run("kubectl", "delete", "vgdflows", "rows", "slow")
 
     def run_excel_and_a_report(self) -> None:
-        self.node.apply(resource("report", nodes=REPORT))
+        self.node.apply(resource("report", nodes=REPORT, public=True))
         assert "spec.image" in self.await_reason("report", "MissingPackages")["message"]
-        self.node.apply(resource("report", nodes=REPORT, image=SERVER_IMAGE))
+        self.node.apply(resource("report", nodes=REPORT, image=SERVER_IMAGE, public=True))
         self.await_pods("report", 1)
         self.http.get(f"{self.url('flow-report')}/write").raise_for_status()
         self.node.run(

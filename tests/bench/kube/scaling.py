@@ -36,6 +36,7 @@ BURST = resource(
     ],
     connections=[{"from": a, "to": b} for a, b in ((0, 1), (0, 2), (2, 3), (3, 4))],
     autoscaling={"maxReplicas": PODS, "queuedPerReplica": 50},
+    public=True,
 )
 """One request leaves 20,000 slow messages waiting."""
 

@@ -65,6 +65,11 @@ silence, not 2: a pod at its limit of CPU stands still for a while. */}}
   "VGD_SANDBOX_NETWORK" $sandbox.network
   "VGD_SANDBOX_VARIABLES" (list $sandbox.variables "FLOW_SECRET_*" | compact | join ",")
 -}}
+{{- if ne ($sandbox.access | default "paths") "nodeTypes" }}
+{{- $_ := merge $all (dict "VGD_SANDBOX_READ" "{folder}" "VGD_SANDBOX_WRITE" "{output}" "VGD_SANDBOX_OWNER_GRANTS" "true") }}
+{{- else if not $sandbox.nodes }}
+{{- $_ := set $all "VGD_SANDBOX_NODES" "mqtt-broker, http request, websocket-client, tcp *, udp *, influxdb, endpoint, call, chat model, a2a agent, read table, write table, notebook, job" }}
+{{- end }}
 {{- range $table := prepend (rest .) $root.Values.env }}
 {{- range $name, $value := $table }}
 {{- $_ := set $all $name $value }}

@@ -29,6 +29,9 @@ spec:
         - {{ include "vgd.peer" (list . "server") }}
         - {{ include "vgd.peer" (list . "worker") }}
     - ports: [{port: http}]
+      {{- if ne (.Values.networkPolicy.webhooks | default "namespace") "anywhere" }}
+      from: [{podSelector: {}}]
+      {{- end }}
     {{- with .Values.networkPolicy.from }}
     - from: {{ toJson . }}
     {{- end }}

@@ -2,6 +2,13 @@
 {{- if gt (len .Release.Name) 40 }}
 {{- fail "the release name must have at most 40 characters, because it is part of pod names" }}
 {{- end }}
+{{- /* a release from before these two values must not change its access without a word */}}
+{{- $closed := "visualgriddev.io/closed-by-default" }}
+{{- $service := lookup "v1" "Service" .Release.Namespace (printf "%s-server" .Release.Name) }}
+{{- $isStated := and .Values.sandbox.access .Values.networkPolicy.webhooks }}
+{{- if and .Release.IsUpgrade (not $isStated) (not (dig "metadata" "annotations" $closed "" $service)) }}
+{{- fail "This chart restricts flows by path and host, and admits only this namespace and networkPolicy.from to their webhooks. State what this release should have. To keep its access as it is, add --set sandbox.access=nodeTypes --set networkPolicy.webhooks=anywhere. To restrict it, add --set sandbox.access=paths --set sandbox.nodes= --set networkPolicy.webhooks=namespace, list the hosts that flows use in sandbox.network, and your ingress controller in networkPolicy.from." }}
+{{- end }}
 {{- if not .Values.server.existingSecret }}
 {{- $before := lookup "v1" "Secret" .Release.Namespace (include "vgd.tokenSecret" .) }}
 apiVersion: v1
@@ -14,6 +21,7 @@ data:
 apiVersion: v1
 kind: Service
 metadata: {{- include "vgd.metadata" $server | nindent 2 }}
+  annotations: {{ dict $closed "true" | toJson }}
 spec:
   selector: {{- include "vgd.selector" $server | nindent 4 }}
   ports:
@@ -45,7 +53,7 @@ spec:
           workingDir: /var/lib/vgd
           args: [python, -P, -m, vgd_server.pod, --host=0.0.0.0, --authority]
           env:
-            {{- $own := dict "VGD_LISTEN" "$(POD_IP)" "VGD_SCHEDULER_PORT" "8786" "VGD_WORKERS" .Values.server.workers }}
+            {{- $own := dict "VGD_LISTEN" "$(POD_IP)" "VGD_SCHEDULER_PORT" "8786" "VGD_WORKERS" .Values.server.workers "VGD_HTTP_WORKER_HOST" "0.0.0.0" }}
             {{- include "vgd.env" (list . $own .Values.server.env) | nindent 12 }}
             - name: VGD_SERVER_TOKEN
               valueFrom: {secretKeyRef: {name: {{ include "vgd.tokenSecret" . | quote }}, key: token}}

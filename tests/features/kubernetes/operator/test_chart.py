@@ -28,9 +28,9 @@ from vgd_kernel.settings import PROCESS_VARIABLES, Settings, read_settings
 needs_helm = pytest.mark.needs("helm")
 
 
-def helm_template(*values):
+def helm_template(*values, is_upgrade=False):
     command = ["helm", "template", "vgd", str(CHART), "--namespace=jhub"]
-    options = [f"--set={value}" for value in values]
+    options = [f"--set={value}" for value in values] + ["--is-upgrade"] * is_upgrade
     return subprocess.run([*command, *options], capture_output=True, text=True, check=False)
 
 
@@ -259,3 +259,31 @@ def test_an_existing_account_is_used_but_neither_created_nor_annotated():
     assert uses == ['serviceAccountName: "vault-reader"']
     refused = helm_template(existing, "server.serviceAccount.annotations.role=reader")
     assert "need serviceAccount.create=true" in refused.stderr
+
+
+def access_of(rendered):
+    """Return the sandbox of flow pods, and the peers that reach their HTTP port."""
+    policy = rendered["NetworkPolicy", "vgd-worker"]["spec"]["ingress"]
+    (rule,) = (each for each in policy if each.get("ports") == [{"port": "http"}])
+    values = variables(rendered["StatefulSet", "vgd-server"])
+    names = ("NODES", "READ", "WRITE", "OWNER_GRANTS")
+    return [values.get(f"VGD_SANDBOX_{name}") for name in names], rule.get("from")
+
+
+@needs_helm
+def test_a_new_install_has_the_sandbox_of_a_new_hub_and_admits_only_its_namespace(rendered):
+    assert access_of(rendered) == (["", "{folder}", "{output}", "true"], [{"podSelector": {}}])
+
+
+@needs_helm
+def test_an_upgrade_stops_until_the_values_state_the_sandbox_and_the_peers():
+    former = ("sandbox.access=nodeTypes", "networkPolicy.webhooks=anywhere")
+    for values in ((), former[:1], former[1:]):
+        done = helm_template(*values, is_upgrade=True)
+        assert done.returncode != 0
+        assert all(f"--set {value}" in done.stderr for value in former)
+    objects = yaml.safe_load_all(helm_template(*former, is_upgrade=True).stdout)
+    (nodes, *paths), peers = access_of(
+        {(o["kind"], o["metadata"]["name"]): o for o in objects if o}
+    )
+    assert ("http request" in nodes, paths, peers) == (True, [None] * 3, None)
