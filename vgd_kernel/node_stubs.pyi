@@ -1362,13 +1362,13 @@ class FlowMethods(_SharedMethods):
     def chat_in(
         self, /, greeting: str = "How can I help?", *, page: str = "", api: str = "",
         api_per_minute: int = 120, stream: bool = True, images: bool = True,
-        visitors_details: bool = True, visitors_answer: bool = True, most_characters: int = 20000,
+        visitors_details: bool = True, visitors_answer: bool = False, most_characters: int = 20000,
         timeout_s: float | str | timedelta = 600, file: StrPath = "",
-        documents: Literal["auto", "always", "never"] = "auto", key: str | None = None,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        documents: Literal["auto", "always", "never"] = "auto", public: bool = False,
+        key: str | None = None, password: str | None = None, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends what a user types in the *Chat* panel, in `flow.chat()` or on the chat's own page."""
     def chat_model(
@@ -1580,7 +1580,7 @@ class FlowMethods(_SharedMethods):
     def offer_node(
         self, /, description: str = "", *, tools: Nodes | None = None, mcp: bool = True,
         a2a: bool = False, http: bool = False, public: bool = False,
-        questions: Literal["caller", "owner"] = "caller", per_minute: int = 600, at_once: int = 100,
+        questions: Literal["caller", "owner"] = "owner", per_minute: int = 600, at_once: int = 100,
         push_hosts: Sequence[str] | None = None, own_url: str = "", key: str | None = None,
         disabled: bool | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,

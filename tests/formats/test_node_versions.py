@@ -192,3 +192,12 @@ def test_a_drawn_sender_does_not_overtake_those_of_the_code():
     stored = [{"id": each["id"], "code": None, "canvas": each} for each in drawn]
     sheet = Sheet.from_json({"flow": "flow", "code": [], "edits": stored})
     assert "order" not in sheet.edits["all"].canvas
+
+
+def test_visitors_and_callers_of_older_nodes_no_longer_approve_tools():
+    chat = {"id": "chat", "type": "chat in", "visitors_answer": True, "vgdVersion": 1}
+    offer = {"id": "offer", "type": "offer", "questions": "caller"}
+    chat, offer = FlowDocument([chat, offer]).entries()
+    assert (chat["visitors_answer"], chat["public"], offer["questions"]) == (False, False, "owner")
+    chosen = [chat | {"visitors_answer": True}, offer | {"questions": "caller"}]
+    assert FlowDocument(chosen).entries() == chosen

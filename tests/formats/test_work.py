@@ -358,7 +358,7 @@ async def test_a_login_lasts_with_its_scope_until_it_expires_or_is_revoked(store
 
     def start(after_s):
         files = RuntimeFiles(stored.apart / "served")
-        return Access(settings, files, "localhost", lambda: NOW + after_s)
+        return Access(settings, files, lambda: NOW + after_s)
 
     assert start(3599).user(tokens["ada"], "flows.write") == User("ada", ("*",))
     with pytest.raises(UnauthorizedError, match="expired"):

@@ -137,3 +137,13 @@ async def test_a_worker_of_an_existing_cluster_stays_open(processes, port):
         await client.wait_for_workers(1)
         ports = {urlsplit(address).port for address in await client.nthreads()}
         assert await answering(STRANGER, dask=ports) == ports
+
+
+async def test_the_cluster_uses_certificates_where_it_cannot_check_accounts(tmp_path, monkeypatch):
+    monkeypatch.setattr("vgd_kernel.features.deployments.server.can_check_accounts", lambda: False)
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "home"))  # it creates an authority there
+    async with run_platform(tmp_path, cluster={"workers": 1}) as platform:
+        service = platform.deployments
+        await service.put("tab", WEBHOOK[:1])
+        await until(lambda: service.describe("tab")["state"] == "running")
+        assert service.cluster.scheduler.startswith("tls://")

@@ -35,6 +35,9 @@ def test_a_peer_has_an_account_until_it_closes_its_socket(missing, monkeypatch):
 def test_a_kernel_that_reports_no_accounts_is_refused_unless_everyone_is_admitted(monkeypatch):
     monkeypatch.setattr(accounts, "_ask_netlink", unavailable)
     monkeypatch.setattr(accounts, "_search_proc", unavailable)
+    monkeypatch.setattr(
+        account_guard, "can_check_accounts", accounts.can_check_accounts.__wrapped__
+    )
     with pytest.raises(PlatformError, match="vgd ca init"):
         AccountGuard().require_support()
     AccountGuard(["*"]).require_support()

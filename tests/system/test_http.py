@@ -25,48 +25,46 @@ def test_what_may_leave_the_machine_is_not_loopback(host):
 
 
 @pytest.mark.parametrize(
-    ("host", "on_loopback", "on_network"),
+    ("host", "on_loopback"),
     [
-        ("LOCALHOST:1880", True, True),
-        ("localhost.:1880", True, True),
-        ("[::1]:80", True, True),
-        ("[::ffff:127.0.0.1]", True, True),
-        ("127.0.0.2", True, True),
-        ("app.localhost", False, True),
-        ("10.0.0.1:1880", False, True),
-        ("pi:1880", False, True),
-        ("localhost.example.com", False, False),
-        ("example.com@localhost", False, False),
-        ("localhost/example.com", False, False),
-        ("localhost:http", False, False),
-        ("[::1", False, False),
-        (":80", False, False),
+        ("LOCALHOST:1880", True),
+        ("localhost.:1880", True),
+        ("[::1]:80", True),
+        ("[::ffff:127.0.0.1]", True),
+        ("127.0.0.2", True),
+        ("app.localhost", True),
+        ("10.0.0.1:1880", False),
+        ("pi:1880", False),
+        ("localhost.example.com", False),
+        ("example.com@localhost", False),
+        ("localhost/example.com", False),
+        ("localhost:http", False),
+        ("[::1", False),
+        (":80", False),
     ],
 )
-def test_a_host_header_must_name_this_machine(host, on_loopback, on_network):
+def test_a_host_header_must_name_this_machine(host, on_loopback):
     assert http.is_local_host(host) is on_loopback
-    assert http.is_local_host(host, listens_on="Pi") is on_network
 
 
 @pytest.mark.parametrize(
-    ("origin", "host", "same_port", "any_port"),
+    ("origin", "host", "same_port"),
     [
-        (None, "localhost", True, True),
-        ("http://localhost:1880", "LOCALHOST:1880", True, True),
-        ("http://[::1]", "[::1]:80", True, True),
-        ("https://pi", "pi", True, True),
-        ("https://pi", "pi:80", False, True),
-        ("http://localhost:8888", "127.0.0.1:1880", False, True),
-        ("http://localhost:1880", "pi:1880", False, False),
-        ("http://example.com:1880", "localhost:1880", False, False),
-        ("http://[", "localhost", False, False),
-        ("null", "", False, False),
-        ("", "localhost", False, False),
+        (None, "localhost", True),
+        ("http://localhost:1880", "LOCALHOST:1880", True),
+        ("http://[::1]", "[::1]:80", True),
+        ("https://pi", "pi", True),
+        ("https://pi", "pi:80", False),
+        ("http://localhost:8888", "127.0.0.1:1880", False),
+        ("http://localhost:1880", "pi:1880", False),
+        ("http://example.com:1880", "localhost:1880", False),
+        ("http://[", "localhost", False),
+        ("null", "", False),
+        ("", "localhost", False),
     ],
 )
-def test_an_origin_must_be_the_servers_own(origin, host, same_port, any_port):
+def test_an_origin_must_be_the_servers_own(origin, host, same_port):
     assert http.is_own_origin(origin, host) is same_port
-    assert http.is_own_origin(origin, host, any_port=True) is any_port
 
 
 def test_a_download_stops_at_the_first_chunk_beyond_the_limit():

@@ -3,6 +3,6 @@
 TASKS = {
     "common": ("run", "check", "serve"),
     "flows": ("nodes", "test", "draw", "diff", "merge", "flows"),
-    "admin": ("doctor", "secret", "sandbox", "state"),
+    "admin": ("doctor", "secret", "token", "sandbox", "state"),
     "extend": ("new", "publish", "completion"),
 }

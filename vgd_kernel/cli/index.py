@@ -85,6 +85,7 @@ COMMANDS: dict[str, tuple[str, str] | None] = {
     'vgd_kernel.features.edge.cli.table': ('table', "show this machine's replicated tables and their conflicts"),
     'vgd_kernel.cli.terminal': None,
     'vgd_kernel.cli.test': ('test', 'run the test cases in flow files (exit code 0: all passed, 1: some failed, 2: not run)'),
+    'vgd_kernel.cli.token': ('token', 'print the token that opens your pages and chats from another machine or account'),
     'vgd_kernel.features.monitoring.cli.top': ('top', 'show live health and metrics for every flow'),
     'vgd_kernel.features.hub.cli.usage': ('usage', 'show current and past usage by space and flow: workers, memory, CPU, jobs, disk'),
     'vgd_kernel.features.tables.cli.watch': ('watch', 'run a pandas script or notebook, and print its steps and findings to standard error'),

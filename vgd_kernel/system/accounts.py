@@ -7,9 +7,14 @@ read. Such a socket has no account here.
 
 import socket
 import struct
+from collections.abc import Sequence
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
+
+from vgd_kernel.system import posix
+from vgd_kernel.system.host import HAS_PEER_ACCOUNTS
 
 # From sock_diag(7). Both structures begin with a netlink header.
 _AF_NETLINK, _NETLINK_SOCK_DIAG = 16, 4
@@ -27,12 +32,35 @@ class _Address(NamedTuple):
 
 def peer_account(connection: socket.socket) -> int | None:
     """Return the peer's user ID; None if it is remote, has closed, or the kernel does not say."""
-    family = connection.family
     with suppress(OSError):
-        peer, own = (
-            _Address(socket.inet_pton(family, host), port)
-            for host, port, *_ in (connection.getpeername(), connection.getsockname())
-        )
+        return _account_at(connection.getpeername(), connection.getsockname())
+    return None
+
+
+def is_own_account(peer: Sequence[Any], own: Sequence[Any]) -> bool:
+    """Return whether this account or root has opened a connection, given its two addresses."""
+    return HAS_PEER_ACCOUNTS and _account_at(peer, own) in (0, posix.getuid())
+
+
+@cache
+def can_check_accounts() -> bool:
+    """Return whether this system reports accounts, as Linux does outside some containers."""
+    if not HAS_PEER_ACCOUNTS:
+        return False
+    with (
+        socket.create_server(("127.0.0.1", 0)) as listener,
+        socket.create_connection(listener.getsockname()) as connection,
+        listener.accept()[0],
+    ):
+        return is_own_account(connection.getsockname(), listener.getsockname())
+
+
+def _account_at(*ends: Sequence[Any]) -> int | None:
+    # a listener for both protocols sees an IPv4 peer under a mapped address
+    addresses = [(host.removeprefix("::ffff:"), port) for host, port, *_ in ends]
+    family = socket.AF_INET6 if ":" in addresses[0][0] else socket.AF_INET
+    with suppress(OSError):
+        peer, own = (_Address(socket.inet_pton(family, host), port) for host, port in addresses)
         try:
             return _ask_netlink(family, peer, own)
         except OSError:  # some containers and small kernels lack it

@@ -7,7 +7,6 @@ whose own name was pointed at this machine (DNS rebinding) by its ``Host`` heade
 """
 
 import contextlib
-import ipaddress
 import socket
 import ssl
 import sys
@@ -88,24 +87,10 @@ def host_name(host: str) -> str:
     return _split(host)[0]
 
 
-def is_local_host(host: str, *, listens_on: str | None = None) -> bool:
-    """Return whether a ``Host`` header names this machine in a way that DNS rebinding cannot.
-
-    Args:
-        host: The header.
-        listens_on: For a server that may be reached in other ways than by loopback, its configured
-            bind address. That name, every IP address and ``*.localhost`` are then accepted.
-    """
+def is_local_host(host: str) -> bool:
+    """Return whether a ``Host`` header names this machine in a way that DNS rebinding cannot."""
     name = host_name(host)
-    if is_loopback(name) or name == "localhost.":
-        return True
-    if listens_on is None or not name:
-        return False
-    try:
-        ipaddress.ip_address(name)
-    except ValueError:
-        return name == listens_on.lower() or name.removesuffix(".").endswith(".localhost")
-    return True
+    return is_loopback(name) or f".{name}".removesuffix(".").endswith(".localhost")
 
 
 def is_local_request(peer: str, headers: Mapping[str, str]) -> bool:
@@ -120,13 +105,12 @@ def is_local_request(peer: str, headers: Mapping[str, str]) -> bool:
     return is_loopback(peer) and is_local_host(headers.get("host", ""))
 
 
-def is_own_origin(origin: str | None, host: str, *, any_port: bool = False) -> bool:
+def is_own_origin(origin: str | None, host: str) -> bool:
     """Return whether a request comes from a program or from one of the server's own pages.
 
     Args:
         origin: The ``Origin`` header, None if there is none.
         host: The ``Host`` header.
-        any_port: Also accept pages of other servers on the same host, under any loopback name.
     """
     if origin is None:
         return True
@@ -134,8 +118,6 @@ def is_own_origin(origin: str | None, host: str, *, any_port: bool = False) -> b
     (page, page_port), (name, port) = _split(authority), _split(host)
     if not page:
         return False
-    if any_port:
-        return page == name or (is_local_host(authority) and is_local_host(host))
     default = _DEFAULT_PORTS.get(scheme)
     return (page, page_port or default) == (name, port or default)
 

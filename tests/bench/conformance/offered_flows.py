@@ -186,7 +186,7 @@ def mcp_flow() -> Flow:
     ]:
         rows = [{"name": argument} for argument in arguments]
         f.chain("offered prompt", f"test_{name}", *steps, parameters=rows)
-    f.offer("mcp", per_minute=0)
+    f.offer("mcp", per_minute=0, questions="caller")
     return f
 
 
@@ -220,7 +220,7 @@ def a2a_flow() -> Flow:
         node = switch[port]
         for step in (*steps, back if port else switch):  # an answer chooses the next scenario
             node = node >> step
-    f.offer("a2a", per_minute=0, push_hosts=["127.0.0.1"])
+    f.offer("a2a", per_minute=0, questions="caller", push_hosts=["127.0.0.1"])
     return f
 
 

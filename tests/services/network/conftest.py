@@ -9,7 +9,7 @@ from patience import PATIENCE_S
 
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
-from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse, HttpRoute
+from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse, HttpRoute, unguarded
 
 Handle = Callable[[HttpRequest, HttpResponse], None]
 
@@ -47,7 +47,9 @@ async def serving():
     ends, clients = [], []
 
     async def serve(handle: Handle, method: str = "get") -> Client:
-        ends.append(server.add_route(HttpRoute(method, "/x", handle, lambda text: None)))
+        ends.append(
+            server.add_route(HttpRoute(method, "/x", handle, lambda text: None, access=unguarded))
+        )
         reader, writer = await asyncio.open_connection("127.0.0.1", server.port)
         clients.append(writer)
         return Client(reader, writer)

@@ -15,7 +15,7 @@ from waiting import until
 from vgd_kernel.services.network import http_protocol, http_server
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_protocol import HEAD_BYTES
-from vgd_kernel.toolkit.net.http import HttpRoute
+from vgd_kernel.toolkit.net.http import HttpRoute, unguarded
 
 pytestmark = pytest.mark.asyncio
 
@@ -120,7 +120,7 @@ async def test_files_have_a_limit_of_their_own():
     server = http_server.FlowHttpServer(
         NetworkSettings(http_port=0, http_body_limit_bytes=10, http_upload_limit_bytes=20)
     )
-    remove = server.add_route(HttpRoute("post", "/x", echo, lambda text: None))
+    remove = server.add_route(HttpRoute("post", "/x", echo, lambda text: None, access=unguarded))
     try:
         import aiohttp
 
@@ -142,7 +142,7 @@ async def test_a_connection_that_comes_while_the_server_closes_is_closed():
 
 async def connect_and_close_after(turns):
     server = http_server.FlowHttpServer(NetworkSettings(http_port=0))
-    end = server.add_route(HttpRoute("get", "/x", print, print))
+    end = server.add_route(HttpRoute("get", "/x", print, print, access=unguarded))
     for _ in range(5):  # until it accepts
         await asyncio.sleep(0)
     with (

@@ -12,7 +12,7 @@ from vgd_kernel.services.network.asgi import Routes
 from vgd_kernel.services.network.responses import Receive, Send
 from vgd_kernel.services.network.routes import below
 from vgd_kernel.system.tasks import wait_for_event
-from vgd_kernel.toolkit.net.http import AsgiApp, HttpRoute, HttpServer
+from vgd_kernel.toolkit.net.http import AsgiApp, HttpRoute, HttpServer, unguarded
 
 logger = logging.getLogger(__name__)
 
@@ -72,9 +72,17 @@ class WebRoutes:
         routes: Routes | None = getattr(server, "routes", None)
         identify = self._web.identify = None if routes is None else routes.admin_user
         if kind == "app":
-            return server.add_app(path, app)
+            return server.add_app(path, app, unguarded)
         if kind != "admin":
-            route = HttpRoute(kind, path, lambda *_: None, logger.warning, run=self._run, app=app)
+            route = HttpRoute(
+                kind,
+                path,
+                lambda *_: None,
+                logger.warning,
+                run=self._run,
+                app=app,
+                access=unguarded,
+            )
             return server.add_route(route)
         if routes is None or identify is None or (root := routes.admin_root) is None:
             return lambda: None  # without an admin API, only forms reach these routes

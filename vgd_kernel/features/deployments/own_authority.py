@@ -28,10 +28,10 @@ def initialize(settings: Settings, domain: str) -> Identity:
 
 
 def secure_space(settings: Settings) -> None:
-    """Give a hub's space an identity, unless it has one.
+    """Give a hub's space, or a server that cannot check accounts, an identity unless it has one.
 
     Without one, its scheduler and workers would run code for anyone who can connect to loopback,
-    which on a hub is every other user.
+    which is every other user of the machine.
 
     Raises:
         PlatformError: The folder cannot be written.

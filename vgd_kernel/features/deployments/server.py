@@ -25,6 +25,7 @@ from vgd_kernel.settings import (
     security_folder,
     whole_environment,
 )
+from vgd_kernel.system.accounts import can_check_accounts
 from vgd_kernel.toolkit.net.loopback import is_loopback
 
 if TYPE_CHECKING:
@@ -57,7 +58,8 @@ def setup(platform: Platform) -> Hooks:
     is_pod = "KUBERNETES_SERVICE_HOST" in whole_environment()
     is_space = bool(settings.value("space_name")) and not is_pod
     cluster, mesh = settings.cluster, settings.mesh
-    if is_space and not cluster.scheduler and is_loopback(cluster.listen):
+    is_built_in = not cluster.scheduler and is_loopback(cluster.listen)
+    if is_built_in and (is_space or not (cluster.cluster_accounts or can_check_accounts())):
         from vgd_kernel.features.deployments import own_authority  # loads cryptography
 
         own_authority.secure_space(settings)

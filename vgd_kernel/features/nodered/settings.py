@@ -116,7 +116,7 @@ class ServeSettings(BaseModel):
     share no memory. ``auto`` is one per core, and 1 runs everything in the server process. Tabs
     that use ``global`` or have AI, TCP, UDP or libp2p nodes stay there."""
     insecure: bool = False
-    """Allow anyone on the network to use the admin API if no token or user is set."""
+    """Allow any account and machine to use the admin API if no token or user is set."""
 
     @property
     def is_guarded(self) -> bool:

@@ -2,7 +2,6 @@
 
 import asyncio
 import dataclasses
-import hmac
 import time
 from collections.abc import Iterable, Iterator, Mapping
 from importlib import metadata
@@ -50,8 +49,7 @@ from vgd_kernel.features.serving.rows import (
 )
 from vgd_kernel.features.serving.versions import Version
 from vgd_kernel.model.errors import FlowError, PeerError, VgdError
-from vgd_kernel.system import http
-from vgd_kernel.system.http import is_local_host, is_own_origin
+from vgd_kernel.system import http, http_access
 from vgd_kernel.system.tasks import wait_for_event
 
 MAX_BODY_BYTES = 16 * 2**20
@@ -434,31 +432,26 @@ OPEN_PATHS = frozenset({"/health", "/v2/health/live", "/v2/health/ready", "/docs
 class AuthMiddleware:
     """ASGI middleware that authenticates requests.
 
-    With a token, requests must present it. Without one, the service listens on the loopback
-    interface, and rejects cross-origin requests from web pages.
+    With a token, requests must present it. Without one, only the owner is admitted.
     """
 
     def __init__(self, app: ASGIApp, token: str) -> None:
         self._app = app
-        self._token = token.encode()
+        self._access = http_access.Access(token=token, limits_guesses=False)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        refusal = None if scope["path"] in OPEN_PATHS else self._refusal(dict(scope["headers"]))
-        await (refusal or self._app)(scope, receive, send)
-
-    def _refusal(self, headers: dict[bytes, bytes]) -> JSONResponse | None:
-        if self._token:
-            scheme, _, token = headers.get(b"authorization", b"").partition(b" ")
-            if scheme.lower() == b"bearer" and hmac.compare_digest(token.strip(), self._token):
-                return None
-            error = "Missing or invalid token. Send the header Authorization: Bearer TOKEN"
-            return JSONResponse({"error": error}, 401, {"WWW-Authenticate": "Bearer"})
-        host, origin = headers.get(b"host", b"localhost").decode("latin-1"), headers.get(b"origin")
-        page = None if origin is None else origin.decode("latin-1")
-        if is_local_host(host) and is_own_origin(page, host):
-            return None
-        error = (
-            "This service has no token, so it accepts only requests with a localhost host and "
-            "origin. To use it behind a proxy, start it with --token-file."
+        refusal = (
+            None
+            if scope["path"] in OPEN_PATHS
+            else self._access.refusal(http_access.Request(scope))
         )
-        return JSONResponse({"error": error}, 403)
+        if refusal is None:
+            await self._app(scope, receive, send)
+        elif refusal.status == 401:
+            error = "Missing or invalid token. Send the header Authorization: Bearer TOKEN"
+            await JSONResponse({"error": error}, 401, {"WWW-Authenticate": "Bearer"})(
+                scope, receive, send
+            )
+        else:
+            error = f"{refusal.text} To give this service a token, start it with --token-file."
+            await JSONResponse({"error": error}, 403)(scope, receive, send)

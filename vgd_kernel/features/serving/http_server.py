@@ -21,6 +21,8 @@ from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.replicas import StartReplica, ThreadReplica
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
+from vgd_kernel.system.accounts import can_check_accounts
+from vgd_kernel.system.first_hop import FirstHop
 from vgd_kernel.toolkit.net.loopback import is_loopback
 
 DRAIN_LIMIT_S = 10
@@ -51,7 +53,8 @@ class ModelService:
         """Load the active versions, and return once the service is listening.
 
         Args:
-            host: The address to listen on. A non-loopback one gets a generated token by default.
+            host: The address to listen on. A non-loopback one gets a generated token by default,
+                as does any on a system that cannot check accounts.
             port: 0 picks a free port.
             capacity: Replica and batch limits.
             cluster: The cluster for the replicas; None runs them in this process.
@@ -59,7 +62,8 @@ class ModelService:
         Raises:
             VgdError: A model fails to load, or the port is unavailable.
         """
-        self.token = token or ("" if is_loopback(host) else secrets.token_urlsafe(32))
+        knows_owner = is_loopback(host) and can_check_accounts()
+        self.token = token or ("" if knows_owner else secrets.token_urlsafe(32))
         self._registry = registry
         self._names = tuple(dict.fromkeys(names))
         self._capacity = capacity or Capacity()
@@ -130,8 +134,9 @@ class ModelService:
                 await self._predictors[name].refresh()
             jobs = Jobs()
             stack.push_async_callback(jobs.close)
+            app = make_app(self._predictors, self._registry, jobs, self.token)
             config = uvicorn.Config(
-                make_app(self._predictors, self._registry, jobs, self.token),
+                app if self.token else FirstHop(app),
                 lifespan="off", ws="none", log_config=None, access_log=False, proxy_headers=False,
                 limit_concurrency=MAX_CONNECTIONS, timeout_graceful_shutdown=DRAIN_LIMIT_S,
             )  # fmt: skip

@@ -51,7 +51,6 @@ FEATURE = Feature(
         "pandas_helpers.times",
         "preloading",
         "preview",
-        "reports.pages.access",
         "reports.pages.app",
         "reports.pages.fields",
         "reports.pages.page_node",

@@ -30,6 +30,16 @@ def _failing_on_misfits(entry: Fields, flow: Mapping[str, Fields]) -> Fields:
     return {"onMisfit": "fail"} if entry.get("onMisfit") == "warn" else {}
 
 
+def _visitors_do_not_approve(entry: Fields, flow: Mapping[str, Fields]) -> Fields:
+    """Give *chat in* its new default, because the old one let any visitor approve tools."""
+    return {"visitors_answer": False} if entry.get("visitors_answer") is True else {}
+
+
+def _callers_do_not_approve(entry: Fields, flow: Mapping[str, Fields]) -> Fields:
+    """Give *offer* its new default, because the old one let any caller approve tools."""
+    return {"questions": "owner"} if entry.get("questions") == "caller" else {}
+
+
 def _without_episodes(entry: Fields, flow: Mapping[str, Fields]) -> Fields:
     """Keep the routing of an *anomaly* node that was saved with all fields, before episodes."""
     if entry.keys() >= {"threshold", "noise", "gap_s"} and "alarms" not in entry:
@@ -47,6 +57,7 @@ MIGRATIONS = (
     *(Migration(2, name, rewrite="dates_with_times") for name in _WITH_FORMULAS),
     Migration(2, "append tables", rewrite="present_order", undigested=("order",)),
     Migration(1, "ask a person", {"public": False, "outputs": 1}),
+    Migration(2, "chat in", {"public": False}, _visitors_do_not_approve),
     Migration(1, "chat model", {"api": ""}),
     Migration(1, "dates and texts", {"into": []}),
     Migration(
@@ -59,6 +70,7 @@ MIGRATIONS = (
         "join tables",
         {"unmatched": "allow", "leftSuffix": "", "rightSuffix": "_2", "keepKeys": False},
     ),
+    Migration(2, "offer", rewrite=_callers_do_not_approve),
     Migration(1, "pipe", {"tables": [], "namedTables": {}}),
     Migration(
         1,

@@ -19,6 +19,7 @@ from vgd_kernel.toolkit.net.http import (
     HttpRoute,
     HttpServer,
     status_counts,
+    unguarded,
 )
 from vgd_kernel.toolkit.runtime.platform_context import platform
 
@@ -45,6 +46,9 @@ class HttpIn(Node):
     All deployments on a server share one address, on port 1880 by default (the `http_port`
     setting). The URL is shown when you deploy. A live run uses the same port. If a server is
     already using it, the run picks a free port and shows it in the node's status.
+
+    It has no login of its own. Where the port is open to the network, a deploy needs the port's
+    password (`http_node_auth`) or `public=True`.
 
     A second deployment with an overlapping route, such as `/a/list` beside `/a/:id`, is rejected.
     If the two are stages of one flow or require different labels, it is served under `/@NAME`
@@ -136,6 +140,7 @@ class HttpIn(Node):
             upload=self.upload,
             raw=self.skipBodyParsing and not _PATTERN.search(url),
             run=ctx.context("global"),
+            access=unguarded,
         )
         server = ctx.service(HttpServer)  # type: ignore[type-abstract]  # by protocol
         try:

@@ -13,9 +13,8 @@ from typing import Any
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system import posix
-from vgd_kernel.system.accounts import peer_account
+from vgd_kernel.system.accounts import can_check_accounts, peer_account
 from vgd_kernel.system.host import HAS_PEER_ACCOUNTS
-from vgd_kernel.system.http import LOOPBACK
 
 ACCOUNTS_KEY = "vgd-accounts"
 """The key under which a guarded scheduler's ``identity`` lists the accounts, for its workers."""
@@ -63,17 +62,12 @@ class AccountGuard:
 
     def require_support(self) -> None:
         """Raise `PlatformError` if even this process would be refused."""
-        with (
-            socket.create_server((LOOPBACK, 0)) as listener,
-            socket.create_connection(listener.getsockname()),
-            listener.accept()[0] as connection,
-        ):
-            if not self.admits(connection):
-                raise PlatformError(
-                    "This system does not report which account a connection comes from. Run `vgd "
-                    "ca init` so that the cluster requires certificates, or set "
-                    "VGD_CLUSTER_ACCOUNTS='*' if you trust every account on this machine."
-                )
+        if EVERYONE not in self._accounts and not can_check_accounts():
+            raise PlatformError(
+                "This system does not report which account a connection comes from. Run `vgd ca "
+                "init` so that the cluster requires certificates, or set "
+                "VGD_CLUSTER_ACCOUNTS='*' if you trust every account on this machine."
+            )
 
     def protect(self, server_class: Any) -> Any:
         """Return a subclass of Dask's scheduler or worker whose ports have this guard."""

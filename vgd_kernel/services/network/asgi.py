@@ -39,6 +39,8 @@ from vgd_kernel.services.network.routes import (
 )
 from vgd_kernel.system.http import TooLargeError, read_all
 from vgd_kernel.toolkit.net.http import (
+    LINK_PREFIX,
+    AccessRule,
     AsgiApp,
     Body,
     HttpRequest,
@@ -46,6 +48,7 @@ from vgd_kernel.toolkit.net.http import (
     HttpRoute,
     MessageSocket,
     StreamedBody,
+    unguarded,
 )
 from vgd_kernel.toolkit.values.well_formed import well_formed
 
@@ -98,6 +101,7 @@ class Routes:
         admin_user: Identifies a request's user for packages; None if there are no logins.
         password: Protects everything that flows serve, and all other paths below the root.
         guard: Does the same, except for applications whose ``applies_guard`` is true.
+        trusts_account: Its listeners recognize the owner by their account.
         serves_flows: If false, the routes of flows are unreachable.
         refusals: Why Python nodes may not add ``http`` routes or ``websocket`` paths.
         fallbacks: Middleware for requests that nothing else serves: static files.
@@ -140,6 +144,7 @@ class Routes:
         self.admin_user: Callable[[Any], Awaitable[dict[str, Any]]] | None = None
         self.password: Password | None = None
         self.guard: Layer | None = None
+        self.trusts_account = True
         self.serves_flows = True
         self.refusals: dict[str, str] = {}
         self.fallbacks: list[Layer] = []
@@ -221,7 +226,7 @@ class Routes:
         if self.outer or self.guard or (self.password and not self.password.knows(scope)):
             return None
         path: str = scope["raw_path"].decode("latin-1")
-        if self._mount is not None and self._mount.find("GET", path) is not None:
+        if path.startswith(LINK_PREFIX) or (self._mount and self._mount.find("GET", path)):
             return None
         if self._root:
             path = below(self._root, path)
@@ -234,7 +239,7 @@ class Routes:
                 except UndecodableError:
                     return None
                 if params is not None:
-                    if route.raw or route.app:
+                    if route.raw or route.app or route.access is not unguarded:
                         return None
                     headers = read_headers(scope["headers"])
                     facts = describe(scope, path, route.url, params, headers, self._root)
@@ -249,7 +254,8 @@ class Routes:
         if self._mount is not None and (serve := self._mount.find(scope["method"], path)):
             await _by_mount(serve, scope, receive, send)
         elif self.serves_flows and (route := self._find_route(scope["method"], path)):
-            await self._guarded(partial(self._by_route, *route), route[0].app)(scope, receive, send)
+            app = _admitting(route[0].access, partial(self._by_route, *route))
+            await self._guarded(app, route[0].app)(scope, receive, send)
         else:
             await chain(self.extensions, self._without_route)(scope, receive, send)
 
@@ -306,7 +312,7 @@ class Routes:
             return None
         if self.elsewhere is not None and (other := self.elsewhere(scope)):
             return self._guarded(other)
-        prefix, app = self.apps.find(below(self._root, scope["path"])) or ("", None)
+        prefix, app, access = self.apps.find(below(self._root, scope["path"])) or ("", None, None)
         if app is None or not prefix.startswith(least):
             return None
 
@@ -319,7 +325,8 @@ class Routes:
             return app({**scope, **paths, NEXT: proceed}, receive, send)
 
         # an application matches its guard against the path as it was sent
-        return self._guarded(serve, app if below(self._root, _raw_path(scope)) else None)
+        owner = app if below(self._root, _raw_path(scope)) else None
+        return self._guarded(_admitting(access, serve), owner)
 
     async def app(self, scope: Any, receive: Receive, send: Send) -> None:
         """Serve one request or one WebSocket."""
@@ -468,7 +475,7 @@ class Routes:
     ) -> None:
         await receive()
         handle = handle or self._socket_of(scope) or await self._later_socket(scope, receive)
-        if handle is None:
+        if handle is None or handle is refused_socket:
             await send({"type": "websocket.close"})
             return
         offered = scope.get("subprotocols") or [None]
@@ -484,6 +491,19 @@ class Routes:
             await opened.close()
 
 
+async def refused_socket(socket: MessageSocket) -> None:
+    """The handler with which a mount has a WebSocket's handshake refused."""
+
+
+def _admitting(access: AccessRule | None, app: AsgiApp) -> AsgiApp:
+    """Put an application behind its rule. A route that declares none is the owner's alone."""
+    if access is unguarded:
+        return app
+    from vgd_kernel.system.http_access import Access  # webhooks do not need it
+
+    return chain([access or Access()], app)
+
+
 def _raw_path(scope: Any) -> str:
     path: bytes = scope.get("raw_path") or scope["path"].encode()
     return path.decode("latin-1")
@@ -497,7 +517,7 @@ class Apps:
     """ASGI applications by path prefix, such as dashboards and MCP; the longest prefix wins."""
 
     def __init__(self) -> None:
-        self._apps: dict[str, AsgiApp] = {}
+        self._apps: dict[str, tuple[AsgiApp, AccessRule | None]] = {}
 
     def __bool__(self) -> bool:
         return bool(self._apps)
@@ -505,7 +525,9 @@ class Apps:
     def __iter__(self) -> Iterator[str]:
         return iter(self._apps)
 
-    def add(self, prefix: str, app: AsgiApp) -> Callable[[], None]:
+    def add(
+        self, prefix: str, app: AsgiApp, access: AccessRule | None = None
+    ) -> Callable[[], None]:
         """Add an application, and return a function that removes it.
 
         Raises:
@@ -516,21 +538,21 @@ class Apps:
             raise FlowError(
                 f"Another node already serves {prefix or '/'}. Give one of them another path."
             )
-        self._apps[prefix] = app
+        entry = self._apps[prefix] = app, access
 
         def remove() -> None:
-            if self._apps.get(prefix) is app:
+            if self._apps.get(prefix) is entry:
                 del self._apps[prefix]
 
         return remove
 
-    def find(self, path: str) -> tuple[str, AsgiApp] | None:
-        """Return the prefix and application that match a path, or None."""
+    def find(self, path: str) -> tuple[str, AsgiApp, AccessRule | None] | None:
+        """Return the prefix, application and rule that match a path, or None."""
         prefixes = [each for each in self._apps if f"{path}/".startswith(f"{each}/")]
         if not path or not prefixes:
             return None
         longest = max(prefixes, key=len)
-        return longest, self._apps[longest]
+        return longest, *self._apps[longest]
 
 
 QUEUE_SIZE = 10_000

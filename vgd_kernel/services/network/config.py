@@ -59,6 +59,9 @@ class NetworkSettings(BaseModel):
     http_public_url: str = Field(default="", pattern=r"^(https?://[^\s?#]+)?$")
     """Base URL that is shown for the routes of deployments, if clients reach ``http_port`` through
     a proxy or a Kubernetes Service."""
+    http_worker_host: str = "127.0.0.1"
+    """The ``http_host`` of labeled workers that start only after their flow is deployed, as on
+    Kubernetes. It tells the server whether their webhooks will be open to the network."""
     drain_timeout_s: Seconds = Field(default=0.0, ge=0)
     """How long a worker that is asked to stop first finishes open requests and queued messages."""
     http_node_root: str = "/"
@@ -73,6 +76,9 @@ class NetworkSettings(BaseModel):
     http_node_auth: BasicAuth | None = None
     """Username and password hash that everything below ``http_node_root`` requires: a table, or
     ``USER:HASH``. Node-RED's ``httpNodeAuth``."""
+    http_trust_account: bool = True
+    """Whether your account and root on this machine may open pages, chats, questions and published
+    tools that have no password. A hub turns it off in its spaces."""
     http_static: Annotated[tuple[StaticFolder, ...], BeforeValidator(_as_tables)] = ()
     """Folders whose files are served where no flow answers: a path, or a list of paths or tables.
     Node-RED's ``httpStatic``."""

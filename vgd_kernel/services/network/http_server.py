@@ -22,7 +22,7 @@ from vgd_kernel.services.network.layers import as_prefix
 from vgd_kernel.services.network.port_holders import Holder, PortHolders, Role
 from vgd_kernel.system.http import LOOPBACK, origin_of, shared_origin
 from vgd_kernel.system.sockets import allow_rebinding
-from vgd_kernel.toolkit.net.http import AsgiApp, HttpRoute, MessageSocket
+from vgd_kernel.toolkit.net.http import AccessRule, AsgiApp, HttpRoute, MessageSocket
 
 logger = logging.getLogger(__name__)
 
@@ -60,6 +60,7 @@ def routes_of(settings: NetworkSettings) -> Routes:
 
 def configure_routes(routes: Routes, settings: NetworkSettings) -> None:
     """Give routes the password and the static files of the settings."""
+    routes.trusts_account = settings.http_trust_account
     routes.password = Password(settings.http_node_auth) if settings.http_node_auth else None
     for folder in settings.http_static:
         from vgd_kernel.services.network.static_files import static_layers
@@ -160,8 +161,10 @@ class FlowHttpServer:
     ) -> Callable[[], None]:
         return self._listening(self.routes.add_socket(path, handle))
 
-    def add_app(self, prefix: str, app: AsgiApp) -> Callable[[], None]:
-        return self._listening(self.routes.apps.add(prefix, app))
+    def add_app(
+        self, prefix: str, app: AsgiApp, access: AccessRule | None = None
+    ) -> Callable[[], None]:
+        return self._listening(self.routes.apps.add(prefix, app, access))
 
     def mount(self, mount: Mount) -> Callable[[], None]:
         """Serve other routes on the same port, ahead of those of flows."""
@@ -236,6 +239,8 @@ class Listener:
         import uvicorn  # only flows with HTTP need it
         from uvicorn.server import ServerState
 
+        from vgd_kernel.system.first_hop import CONNECTION, FirstHop
+
         self.loop = loop = asyncio.get_running_loop()
         self.port: int = bound.getsockname()[1]
         self.tls = tls
@@ -244,7 +249,7 @@ class Listener:
         self._state = ServerState()
         self._ended: set[Any] = set()
         config = uvicorn.Config(
-            routes.app,
+            FirstHop(routes.app, trusts_account=routes.trusts_account),
             interface="asgi3",
             http="httptools",
             ws="websockets-sansio",
@@ -261,11 +266,9 @@ class Listener:
             ws_per_message_deflate=False,
         )
         config.load()
-        protocol = partial(
-            _protocol_of(config, routes), config=config, server_state=self._state, app_state={}
-        )
+        protocol = partial(_protocol_of(config, routes), config=config, server_state=self._state)
         self._server: asyncio.Server | None = None
-        self._starting = loop.create_task(self._start(protocol))
+        self._starting = loop.create_task(self._start(lambda: protocol(app_state={CONNECTION: {}})))
         self._check_later()
 
     def _check_later(self) -> None:

@@ -19,7 +19,7 @@ from vgd_kernel.services.network.responses import Receive, Send, send_answer
 from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.rpc import framed, read_framed
 from vgd_kernel.system.tasks import TaskSet
-from vgd_kernel.toolkit.net.http import AsgiApp
+from vgd_kernel.toolkit.net.http import SENDER, AsgiApp
 
 logger = logging.getLogger(__name__)
 
@@ -40,7 +40,7 @@ HELLO_LIMIT_S = 5.0
 
 _SCOPE = (
     "type", "asgi", "http_version", "method", "scheme", "path", "root_path", "client", "server",
-    "subprotocols",
+    "subprotocols", SENDER,
 )  # fmt: skip
 _BYTES = ("raw_path", "query_string")
 _BODIES = ("body", "bytes", "text")

@@ -23,6 +23,13 @@ PAGE_KEY = "x-vgd-page-key"
 PAGE_USER = "x-vgd-page-user"
 """The header in which that proxy names its user, percent-encoded. It counts only with the key."""
 
+SENDER = "vgd.sender"
+"""The key of an ASGI scope that says how the first hop has recognized the owner: by their
+``account``, a ``link`` or the server's ``token``. It is empty or missing for anyone else."""
+
+LINK_PREFIX = "/~vgd-"
+"""How the path of such a link begins; see `system.first_hop`."""
+
 
 def _nothing() -> None:
     """The default callback."""
@@ -77,6 +84,14 @@ Body = bytes | StreamedBody
 
 AsgiApp = Callable[[Any, Any, Any], Awaitable[None]]
 """An ASGI 3 application: scope, receive, send."""
+
+AccessRule = Callable[[Any, Any, Any, AsgiApp], Awaitable[None]]
+"""Refuses a request, or passes it to an application; usually a `system.http_access.Access`."""
+
+
+def unguarded(scope: Any, receive: Any, send: Any, proceed: AsgiApp) -> Awaitable[None]:
+    """The `AccessRule` of webhooks, and of applications that word their own refusals."""
+    return proceed(scope, receive, send)
 
 
 @dataclass(frozen=True, slots=True)
@@ -198,6 +213,7 @@ class HttpRoute:
         raw: Pass the body as bytes.
         run: An object that identifies the node's run.
         app: Serves the unread requests instead of ``handle``.
+        access: Who may use it; only the owner if None.
     """
 
     method: str
@@ -208,6 +224,7 @@ class HttpRoute:
     raw: bool = False
     run: object = None
     app: AsgiApp | None = None
+    access: AccessRule | None = None
 
 
 class MessageSocket(Protocol):
@@ -241,12 +258,15 @@ class HttpServer(Protocol):
             FlowError: The port is unavailable, or the path is taken.
         """
 
-    def add_app(self, prefix: str, app: AsgiApp) -> Callable[[], None]:
+    def add_app(
+        self, prefix: str, app: AsgiApp, access: AccessRule | None = None
+    ) -> Callable[[], None]:
         """Mount an ASGI application at a prefix, and return a function that unmounts it.
 
         It gets the requests and WebSockets that no route of a flow matches. Among several
         applications, the longest prefix wins. Its scope has the full path, and the prefix as
         ``root_path``. It gets no lifespan events, and must limit the size of bodies itself.
+        Without ``access``, only the owner may use it.
 
         Raises:
             FlowError: The port is unavailable, or the prefix is taken.

@@ -76,7 +76,7 @@ def offered():
     flows = []
 
     def start(**fields):
-        flow, offer = desk(**fields)
+        flow, offer = desk(**{"questions": "caller", **fields})
         flows.append(flow)
         client = httpx.Client(base_url=offer.url, trust_env=False, timeout=60)
         flows.append(client)
@@ -400,7 +400,7 @@ async def test_a_name_is_refused_by_the_numbers_that_it_has():
 
 
 def test_questions_and_tasks_outlive_a_restart(tmp_path):
-    flow, offer = desk(questions="owner")
+    flow, offer = desk()
     with flow.run(state=tmp_path / "state.db"), httpx.Client(trust_env=False) as client:
         client.base_url = url = offer.url
         task, asked = send(client, "Ada", "ask"), client.post("/tools/ask").json()

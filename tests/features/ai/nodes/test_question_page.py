@@ -90,7 +90,7 @@ async def test_a_browser_gets_the_page_and_other_clients_get_json():
         page = await site.session.get(site.url(f"/page?question={id}&answer=yes"), headers=BROWSER)
         assert (page.content_type, "accept," in page.headers["Vary"]) == ("text/html", True)
         assert "a seal" not in await page.text()
-        (question,) = await (await site.session.get(site.url(), headers=REMOTE)).json()
+        (question,) = await (await site.session.get(site.url())).json()
         assert question["id"] == id
 
 
@@ -185,19 +185,24 @@ async def test_a_password_also_guards_the_json_and_a_login_replaces_it():
 async def test_other_machines_get_only_a_public_page(is_public, status):
     async with serving(*asking(public=is_public)) as site:
         assert (await site.session.get(site.url(), headers=BROWSER | REMOTE)).status == status
+        assert (await site.session.get(site.url(), headers=REMOTE)).status == status
+        url = site.url(f"/page/{await ask(site)}")
+        assert (
+            await site.session.post(url, json={"answer": "yes"}, headers=REMOTE)
+        ).status == status
         cause = await (await site.session.post(site.url("/page/socket"), headers=REMOTE)).json()
-        assert ("opens only on the machine" in cause["cause"]) is not is_public
+        assert ("opens only for its owner" in cause["cause"]) is not is_public
 
 
 @pytest.mark.asyncio
-async def test_another_site_can_answer_only_with_the_id_of_a_question():
+async def test_another_site_can_neither_read_nor_answer_questions():
     async with serving(*asking(public=True)) as site:
         url, origin = site.url(f"/page/{await ask(site)}"), {"Origin": "https://other.example"}
         with pytest.raises(aiohttp.WSServerHandshakeError):
             await site.visit(headers=origin)
         listing = await site.session.get(site.url(), headers=origin)
-        assert "Access-Control-Allow-Origin" not in listing.headers
-        assert (await site.session.post(url, headers=origin, data={"answer": "yes"})).status == 200
+        assert listing.status == 403
+        assert (await site.session.post(url, headers=origin, data={"answer": "yes"})).status == 403
 
 
 @pytest.mark.asyncio

@@ -90,8 +90,8 @@ def test_visitors_attach_documents_only_if_that_is_enabled(flow, post, fields):
     assert fields or "does not accept documents" in answer.text
 
 
-def test_visitors_can_be_kept_from_details_and_from_approvals(flow, post):
-    start = flow.add("chat in", page="/chat", visitors_details=False, visitors_answer=False)
+def test_visitors_do_not_approve_and_can_be_kept_from_details(flow, post):
+    start = flow.add("chat in", page="/chat", visitors_details=False)
     broken = flow.add("python", code='raise OSError("/srv/secret")')
     start >> flow.add("ask a person") >> broken >> flow.add("chat out")
     turn = say(post, ADA, "Hi")

@@ -138,18 +138,16 @@ async def test_without_the_api_only_http_nodes_answer(serve):
     assert (await server.ask("GET", "/flows"))[0] == 404
 
 
-@pytest.mark.parametrize(
-    "host", ["127.0.0.1:1880", "localhost", "x.localhost:1", "[::1]:80", "10.0.0.1"]
-)
+@pytest.mark.parametrize("host", ["127.0.0.1:1880", "localhost", "x.localhost:1", "[::1]:80"])
 async def test_programs_of_this_machine_are_served(server, host):
     assert (await server.ask("GET", "/flows", Host=host))[0] == 200
 
 
-@pytest.mark.parametrize("host", ["evil.example", "127.0.0.1.evil.example:1880"])
+@pytest.mark.parametrize("host", ["evil.example", "10.0.0.1", "127.0.0.1.evil.example:1880"])
 async def test_a_name_that_was_bent_to_this_machine_is_refused(server, host):
     status, found = await server.ask("GET", "/flows", Host=host)
     assert (status, found["code"]) == (403, "forbidden")
-    assert host.partition(":")[0] in found["message"]
+    assert "VGD_ADMIN_TOKEN" in found["message"]
 
 
 async def test_a_page_of_somebody_else_is_refused(server):
@@ -158,8 +156,8 @@ async def test_a_page_of_somebody_else_is_refused(server):
     for origin in ("http://evil.example", "null"):
         assert (await server.ask("POST", "/inject/press", Origin=origin))[0] == 403
         async with aiohttp.ClientSession(headers={"Origin": origin}) as client:
-            socket = await client.ws_connect(f"{own}/comms")
-            assert (await socket.receive(timeout=30)).type is aiohttp.WSMsgType.CLOSE
+            with pytest.raises(aiohttp.WSServerHandshakeError):
+                await client.ws_connect(f"{own}/comms")
 
 
 async def test_with_a_token_the_name_does_not_matter(serve):

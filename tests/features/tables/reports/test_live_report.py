@@ -8,11 +8,11 @@ import numpy as np
 import pytest
 from page_site import document, node, serving, texts
 
-from vgd_kernel.features.tables.reports.pages.access import Access, Request
 from vgd_kernel.features.tables.reports.pages.app import Visitor
 from vgd_kernel.features.tables.reports.pages.broadcast import Broadcast
 from vgd_kernel.features.tables.reports.tiles import tiles_of
 from vgd_kernel.model.catalog.community import EndsWhenIdle
+from vgd_kernel.system.http_access import Access, Request
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
 

@@ -29,7 +29,7 @@ from vgd_kernel.features.agents.calling.sdk_http import Exchange, SiteAuth, exch
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.routing.link import RouterLink
 from vgd_kernel.system.tasks import cancel_and_wait
-from vgd_kernel.toolkit.net.http import HttpServer
+from vgd_kernel.toolkit.net.http import HttpServer, unguarded
 from vgd_kernel.toolkit.security.guard import guard_of
 
 MAX_PAGES = 10_000
@@ -378,7 +378,7 @@ async def _sign_in(link: RouterLink, auth: UserAuth, challenge: Challenge | None
         await send({"type": "http.response.body", "body": text.encode()})
 
     server, prefix = link.service(HttpServer), f"/vgd-sign-in/{ctx.id}"
-    release = server.add_app(prefix, page)
+    release = server.add_app(prefix, page, unguarded)  # the page checks the random state
     base = link.target.options.get("own_url") or f"{server.scheme}://127.0.0.1:{server.port}"
     pasted: asyncio.Future[Any] | None = None
     try:

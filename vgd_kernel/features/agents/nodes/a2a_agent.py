@@ -24,7 +24,7 @@ from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
 from vgd_kernel.toolkit.llm.questions import DURABLE_PREFIX
 from vgd_kernel.toolkit.llm.tools import Tool, ToolResult, reset_of, shortened, tool_name
-from vgd_kernel.toolkit.net.http import HttpServer
+from vgd_kernel.toolkit.net.http import HttpServer, unguarded
 from vgd_kernel.toolkit.security.guard import Reach
 from vgd_kernel.toolkit.telemetry.tracing import TraceContext
 
@@ -142,7 +142,7 @@ class RemoteAgent:
         ctx, path = self._ctx, f"/vgd-a2a-push/{self._ctx.id}"
         server = ctx.service(HttpServer)  # type: ignore[type-abstract]  # by protocol
         try:
-            ctx.on_close(server.add_app(path, self._notified))
+            ctx.on_close(server.add_app(path, self._notified, unguarded))  # it has its own tokens
         except FlowError as error:  # tasks are still polled
             ctx.error(error)
         else:

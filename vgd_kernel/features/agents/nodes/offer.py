@@ -34,12 +34,13 @@ class Offer(NodeWithCredentials):
     note if the answer was cut off; HTTP has `X-Truncated: true` or the event `truncated`.
 
     **Key**: callers send it as `Authorization: Bearer`, or a token with a name and an expiry that
-    `offer.token("ada", days=30)` derives from it. Without a key only requests from this machine are
-    accepted. Every call and rejected request is logged.
+    `offer.token("ada", days=30)` derives from it. Without a key, only your account on this
+    machine may call it. Every call and rejected request is logged.
 
-    **Questions** of *ask a person* and approvals of tools reach the caller as MCP elicitation, A2A
-    `input-required` or HTTP 202, and pause the tool's timeout. Where the flow's state is stored,
-    they and A2A tasks survive restarts; a task that was in progress starts again.
+    **Questions** of *ask a person* and approvals of tools wait for you, and pause the tool's
+    timeout. With `questions="caller"`, the caller answers them instead, as it always does those of
+    *ask the caller*: by MCP elicitation, A2A `input-required` or HTTP 202. Where the flow's state
+    is stored, they and A2A tasks survive restarts; a task that was in progress starts again.
 
     **Limits**: 4 MB per request and 16 MB per response. A question expires after 30 days (one hour
     for MCP). The last 200 finished tasks are kept. Late and oversized responses and failed push
@@ -83,7 +84,7 @@ class Offer(NodeWithCredentials):
     a2a: bool = Field(default=False, title="Publish as an A2A agent")
     http: bool = Field(default=False, title="Publish as an HTTP endpoint with OpenAPI")
     public: bool = Field(default=False, title="Allow remote access without a key")
-    questions: Literal["caller", "owner"] = Field(default="caller", title="Send questions to")
+    questions: Literal["caller", "owner"] = Field(default="owner", title="Send questions to")
     per_minute: int = Field(
         default=600, ge=0, title="Requests per minute", description="Per caller. 0 means no limit."
     )

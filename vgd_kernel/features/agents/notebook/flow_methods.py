@@ -52,7 +52,7 @@ class FlowOffers(BaseFlow):
             of: The tab label or subflow name. Defaults to the first tab.
             input: The node that receives the calls, if the tab has several entry points.
             output: The node whose messages are the responses, if the tab has several endings.
-            key: The API key that callers must send. Without one, only local requests are accepted.
+            key: The API key that callers must send. Without one, only your account may call.
             fields: Fields of the *offer* node, such as ``name``, ``description`` and
                 ``per_minute``.
 

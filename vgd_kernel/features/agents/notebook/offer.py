@@ -8,6 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.system.first_hop import owner_link
 from vgd_kernel.system.http import origin_of
 from vgd_kernel.toolkit.net.offer_address import address_of_entry
 from vgd_kernel.toolkit.python.libraries import import_failure
@@ -99,7 +100,7 @@ def offer_of_flow(flow: BaseFlow, id: str) -> Offer:
     def base() -> str:
         where = flow._current_run()._inquire("run.http", node=id)
         origin = origin_of(where["host"], where["port"])
-        return "/".join(filter(None, (origin, where["root"].strip("/"), "offers")))
+        return owner_link("/".join(filter(None, (origin, where["root"].strip("/"), "offers"))))
 
     def ask(node: str, question: str, /, **args: Any) -> Any:
         return flow._current_run().ask(node, question, **args)

@@ -1,4 +1,4 @@
-"""Authentication, origin checks and rate limiting for published tools, in all protocols.
+"""Authentication and rate limiting for published tools, in all protocols.
 
 A *token* is a JWT (RFC 7519, HS256) with a caller name and an expiry, signed with the offer's key.
 A *pass* is a token for a user whom the Jupyter server has authenticated. It is signed with a secret
@@ -15,7 +15,8 @@ from dataclasses import dataclass
 from vgd_kernel.features.agents.offers import OfferSettings
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.system.http import RateLimiter, is_local_request, is_own_origin
+from vgd_kernel.system.http import RateLimiter
+from vgd_kernel.system.http_access import Access, Request
 
 MAX_CALLERS = 10_000
 """Size of the cache of verified tokens; the oldest is evicted."""
@@ -60,6 +61,7 @@ class Gate:
         self._signing = hashlib.sha256(f"vgd offer {terms.key}".encode()).digest()
         self._passing = secrets.token_bytes(32)
         self._known: dict[str, CallerIdentity] = {}
+        self._access = Access(is_public=terms.is_public)
         self._rate = RateLimiter(terms.per_minute)
 
     def token(self, caller: str, days: float = 30) -> str:
@@ -88,18 +90,16 @@ class Gate:
         claims = {"sub": caller, "exp": int(self._ctx.time() + days * 86400)}
         return jwt.encode(claims, jwt.Key.from_secret(secret, "HS256"))
 
-    def identify(
-        self, headers: Mapping[str, str], peer: str, *, is_open: bool = False
-    ) -> CallerIdentity:
+    def identify(self, request: Request, *, is_open: bool = False) -> CallerIdentity:
         """Authenticate a request.
 
         Args:
-            headers: With lowercase names.
             is_open: The resource needs no key, like an agent card.
 
         Raises:
             RefusalError: The caller is not authorized.
         """
+        headers = request.headers
         scheme, _, token = headers.get("authorization", "").partition(" ")
         token = token.strip() if scheme.lower() == "bearer" else ""
         caller = self._holder(token) if token else None
@@ -115,7 +115,8 @@ class Gate:
                 _CHALLENGE,
             )
         if not self._terms.key:
-            self._check_keyless(headers, peer)
+            if refusal := self._access.refusal(request):
+                raise RefusalError(refusal.status, refusal.text)
         elif not is_open:
             seen = "The token is not valid for this endpoint" if token else "No token was provided"
             text = (
@@ -147,21 +148,6 @@ class Gate:
                 del self._known[next(iter(self._known))]
             return self._known[token]
         return None
-
-    def _check_keyless(self, headers: Mapping[str, str], peer: str) -> None:
-        """Reject remote machines, and web pages that reach this port by DNS rebinding."""
-        host, origin = headers.get("host", ""), headers.get("origin")
-        if not self._terms.is_public and not is_local_request(peer, headers):
-            raise RefusalError(
-                403,
-                "This endpoint has no key, so it accepts requests only from localhost. Set a key, "
-                "or allow remote access.",
-            )
-        if not is_own_origin(origin, host, any_port=True):
-            text = (
-                "Cross-origin requests are not allowed because this endpoint has no key. Set a key."
-            )
-            raise RefusalError(403, text)
 
     def count(self, caller: CallerIdentity, peer: str) -> None:
         """Take one request from a caller's allowance, which refills evenly.

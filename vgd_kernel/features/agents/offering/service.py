@@ -23,9 +23,10 @@ from vgd_kernel.features.agents.offers import OfferSettings
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.system.http import TooLargeError, read_all
+from vgd_kernel.system.http_access import Request
 from vgd_kernel.system.json_schema import import_jsonschema
 from vgd_kernel.toolkit.llm.tools import TRUNCATED
-from vgd_kernel.toolkit.net.http import AsgiApp, HttpServer
+from vgd_kernel.toolkit.net.http import AsgiApp, HttpServer, unguarded
 from vgd_kernel.toolkit.net.offer_address import address_of_entry
 
 MAX_REQUEST_BYTES = 4 * 1024 * 1024
@@ -61,7 +62,7 @@ class OfferApp:
         server = ctx.service(HttpServer)  # type: ignore[type-abstract]  # by protocol
         path = f"/offers/{address_of_entry({'id': ctx.id, 'name': ctx.name})}"
         if terms.protocols:
-            ctx.on_close(server.add_app(path, self))
+            ctx.on_close(server.add_app(path, self, unguarded))  # `Gate` decides, and is audited
         audit = Audit(ctx, f":{server.port}{path}" if terms.protocols else "Python only")
         catalogue = Catalogue(ctx, terms.nodes)
         self._offering = Offering(ctx, terms, catalogue, Calls(ctx, terms, catalogue, audit), audit)
@@ -111,14 +112,16 @@ class OfferApp:
             **scope,
             "headers": [(name, text.strip(b" \t")) for name, text in scope["headers"]],
         }
-        headers = {
-            name.decode("latin-1"): text.decode("latin-1") for name, text in scope["headers"]
-        }
-        path, who = scope["path"][len(scope["root_path"]) :], (scope.get("client") or ("",))[0]
+        request = Request(scope)
+        path, who, headers = (
+            scope["path"][len(scope["root_path"]) :],
+            request.address,
+            request.headers,
+        )
         try:
-            caller = self._gate.identify(headers, peer := who, is_open=path in (CARD, STRICT_CARD))
+            caller = self._gate.identify(request, is_open=path in (CARD, STRICT_CARD))
             who = caller.name
-            self._gate.count(caller, peer)
+            self._gate.count(caller, request.address)
             receive = await _whole_body(headers, receive)
             if not self._apps:
                 raise RefusalError(503, "The flow is not running.", {"Retry-After": "1"})

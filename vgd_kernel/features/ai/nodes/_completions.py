@@ -5,7 +5,6 @@ so each request is a conversation of one turn.
 """
 
 import asyncio
-import hmac
 import json
 import math
 from collections.abc import AsyncIterator, Iterator
@@ -29,7 +28,8 @@ from vgd_kernel.model import Message, Node
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.system.http import RateLimiter, TooLargeError, read_all
-from vgd_kernel.toolkit.net.http import HttpServer
+from vgd_kernel.system.http_access import Access, Request
+from vgd_kernel.toolkit.net.http import HttpServer, unguarded
 from vgd_kernel.toolkit.runtime.platform_context import observer_context, platform
 from vgd_kernel.toolkit.security.redaction import redact
 
@@ -62,7 +62,7 @@ def serve_completions(chat: Conversations, key: str) -> None:
     server = ctx.service(HttpServer)  # type: ignore[type-abstract]  # by protocol
     path = "/" + chat.config.api.strip().strip("/")
     try:
-        ctx.on_close(server.add_app(path, CompletionsApi(chat, key.strip())))
+        ctx.on_close(server.add_app(path, CompletionsApi(chat, key.strip()), unguarded))
     except FlowError as error:  # as for the page: a test may run beside the flow
         ctx.status("red", "ring", error.seen)
         ctx.log(f"The chat's API is unavailable: {error}", level="warn")
@@ -194,7 +194,7 @@ class CompletionsApi:
     def __init__(self, chat: Conversations, key: str) -> None:
         self._chat = chat
         self._backend = ChatBackend(chat, _VISITOR)
-        self._authorization = f"Bearer {key}".encode()
+        self._access = Access(token=key, limits_guesses=False)
         self._rate = RateLimiter(chat.config.api_per_minute, strict=True)
         self._requests = 0
         self._has_untrusted: bool | None = None
@@ -224,7 +224,7 @@ class CompletionsApi:
 
     async def _serve(self, scope: Any, receive: Any, send: Any) -> None:
         headers = dict(scope["headers"])
-        if not hmac.compare_digest(headers.get(b"authorization", b""), self._authorization):
+        if self._access.refusal(Request(scope)):
             text = "Missing or invalid API key. Send the header Authorization: Bearer KEY."
             raise _ApiError(401, "invalid_api_key", text, {"www-authenticate": "Bearer"})
         name = (await self._backend.about())["title"]

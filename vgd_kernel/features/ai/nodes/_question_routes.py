@@ -5,9 +5,9 @@ A browser gets a page at ``GET URL`` instead, whose WebSocket is at ``URL/socket
 
 from __future__ import annotations
 
-import hmac
 import json
 from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model import Context, text_field
@@ -16,16 +16,18 @@ from vgd_kernel.system.http import prefers_html
 from vgd_kernel.toolkit.llm.questions import Question, UnknownQuestionError
 from vgd_kernel.toolkit.net.http import (
     PAGE_KEY,
+    AsgiApp,
     HttpRequest,
     HttpResponse,
     HttpRoute,
     HttpServer,
     PageServer,
+    unguarded,
 )
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.tables.reports.pages.access import Request
     from vgd_kernel.features.tables.reports.pages.app import PageApp
+    from vgd_kernel.system.http_access import Access
 
 _JSON = (("Content-Type", "application/json; charset=utf-8"), ("Cache-Control", "no-store"))
 
@@ -57,18 +59,18 @@ def serve_questions(
     Args:
         url: The path; nothing is served when it is empty.
         token: What requests must have as ``Authorization: Bearer``, and what every visitor of the
-            page must enter. Without it and a password, anybody may use the JSON routes.
+            page must enter. Without it and a password, only the owner is admitted.
         is_served: Selects the questions to serve.
         password: Like a token, except that a login of the server or hub replaces it on the page.
-        is_public: Other machines may open the page without either.
+        is_public: Anyone is admitted without either.
         on_answer: See `QuestionPage`.
     """
     if not url.strip():
         return
     from vgd_kernel.features.ai.question_page.page import FILES, QuestionPage
-    from vgd_kernel.features.tables.reports.pages.access import Access
     from vgd_kernel.features.tables.reports.pages.app import PageApp
     from vgd_kernel.features.tables.reports.pages.page_node import page_key
+    from vgd_kernel.system.http_access import Access
 
     def questions() -> list[Question]:
         return [question for question in ctx.open_questions() if is_served(question)]
@@ -79,21 +81,21 @@ def serve_questions(
     path = path_of(url)
     prefix = path.rstrip("/")
     server = ctx.service(HttpServer)  # type: ignore[type-abstract]  # by protocol
-    routes = _Routes(ctx, questions, token or password)
+    key = page_key(ctx, path)
+    access = Access(password=password, token=token, is_public=is_public, key=key)
+    routes = _Routes(ctx, questions, access)
     try:
-        ctx.on_close(server.add_route(HttpRoute("get", path, routes.show, warn)))
-        ctx.on_close(server.add_route(HttpRoute("post", f"{prefix}/:id", routes.take, warn)))
+        for route in (("get", path, routes.show), ("post", f"{prefix}/:id", routes.take)):
+            ctx.on_close(server.add_route(HttpRoute(*route, warn, access=routes.admit)))
     except FlowError as error:  # the canvas and Python still can answer
         ctx.error(error)
         return
     if not isinstance(server, PageServer):
         return
-    key = page_key(ctx, path)
-    access = Access(password=token or password, is_public=is_public, key=key, is_token=bool(token))
     page = PageApp(access, QuestionPage(ctx, questions, on_answer, server.login).serve, FILES)
     ctx.on_close(page.close)  # after its route is gone, so that no visitor comes meanwhile
     try:
-        ctx.on_close(server.add_app(f"{prefix}/socket", page.socket))
+        ctx.on_close(server.add_app(f"{prefix}/socket", partial(page.serve, "socket"), unguarded))
     except FlowError as error:
         warn(f"The page is unavailable: {error}")
         return
@@ -108,33 +110,30 @@ class _Routes:
         page: Serves browsers, once it has its socket.
     """
 
-    def __init__(self, ctx: Context, questions: Callable[[], list[Question]], secret: str) -> None:
+    def __init__(
+        self, ctx: Context, questions: Callable[[], list[Question]], access: Access
+    ) -> None:
         self.page: PageApp | None = None
         self._ctx = ctx
         self._questions = questions
-        self._secret = secret
+        self._access = access
+
+    async def admit(self, scope: Any, receive: Any, send: Any, proceed: AsgiApp) -> None:
+        """Leave a browser to the page, which asks for the password itself."""
+        is_post = scope["method"] == "POST"
+        accept = dict(scope["headers"]).get(b"accept", b"").decode("latin-1")
+        if self.page is not None and is_post and scope["path"].endswith("/socket"):
+            await self.page.serve("socket", scope, receive, send)
+        elif self.page is not None and not is_post and prefers_html(accept):
+            await self.page.serve("", scope, receive, send)
+        else:
+            await self._access(scope, receive, send, proceed)
 
     def show(self, request: HttpRequest, response: HttpResponse) -> None:
-        if self.page is not None and prefers_html(request["headers"].get("accept", "")):
-            self._ctx.spawn(_show_page(self.page, request, response))
-        elif self._admits(request, response):
-            _reply(response, 200, [question.to_json() for question in self._questions()])
+        _reply(response, 200, [question.to_json() for question in self._questions()])
 
     def take(self, request: HttpRequest, response: HttpResponse) -> None:
-        id = request["params"]["id"]
-        if self.page is not None and id == "socket":  # the page asks why it cannot connect
-            status, cause = self.page.diagnose(_page_request(request))
-            _reply(response, status, {"cause": cause})
-        elif self._admits(request, response):
-            # Another site cannot forge this request, because it cannot read the random ID.
-            self._ctx.spawn(self._answer(id, request.get("body"), response))
-
-    def _admits(self, request: HttpRequest, response: HttpResponse) -> bool:
-        header = str(request["headers"].get("authorization", "")).encode()
-        if self._secret and not hmac.compare_digest(header, f"Bearer {self._secret}".encode()):
-            error = "Missing or invalid token. Send the header Authorization: Bearer TOKEN."
-            _reply(response, 401, {"error": error}, ("WWW-Authenticate", "Bearer"))
-        return not response.is_answered
+        self._ctx.spawn(self._answer(request["params"]["id"], request.get("body"), response))
 
     async def _answer(self, id: str, body: Any, response: HttpResponse) -> None:
         try:
@@ -152,16 +151,5 @@ class _Routes:
             _reply(response, 200, {"answered": id})
 
 
-def _page_request(request: HttpRequest) -> Request:
-    from vgd_kernel.features.tables.reports.pages.access import Request
-
-    return Request.of(request["ip"], request["headers"])
-
-
-async def _show_page(page: PageApp, request: HttpRequest, response: HttpResponse) -> None:
-    status, headers, body = await page.document(_page_request(request))
-    response.answer(status, [*{**headers, "vary": "accept, accept-encoding"}.items()], body)
-
-
-def _reply(response: HttpResponse, status: int, body: Any, *headers: tuple[str, str]) -> None:
-    response.answer(status, (*_JSON, *headers), json.dumps(body).encode())
+def _reply(response: HttpResponse, status: int, body: Any) -> None:
+    response.answer(status, _JSON, json.dumps(body).encode())

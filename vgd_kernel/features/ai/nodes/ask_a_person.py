@@ -38,11 +38,11 @@ class AskAPerson(NodeWithCredentials):
     **Answering**: in the *Questions* panel of the canvas; in Python with `run.questions()` and
     `run.answer(id, "yes")`, on a deployment too; or at its **path**, once that is set.
 
-    **Page**: a browser gets the open questions with their buttons. Other machines need a
+    **Page**: a browser gets the open questions with their buttons. Anyone but you needs a
     **password**, a **token** or **Public**. A login replaces the password, but not the token.
 
     **JSON**: `GET PATH` lists the open questions, `POST PATH/ID` with `{"answer": "yes"}` answers
-    one. Anyone can, unless a token or a password is set; send it as `Authorization: Bearer`.
+    one. The same rules apply; send the token or password as `Authorization: Bearer`.
 
     **Links**: a second output sends each new question, for *notify* or *send email*.
     It has `topic`, `payload`, `link` and `question`. In a graph, the nodes after it are not steps.
@@ -91,7 +91,7 @@ class AskAPerson(NodeWithCredentials):
     public: bool = Field(
         default=False,
         title="Public",
-        description="Anyone who can reach the port can open the page, without a password.",
+        description="Anyone who can reach the port can read and answer its questions.",
     )
     outputs: int = Field(
         default=1, ge=1, le=2, title="Outputs", description="The second sends each question's link."

@@ -39,8 +39,8 @@ class ChatIn(NodeWithCredentials):
 
     **Page**: a path such as `/chat` serves the chat on the port of the *http in* nodes. Each
     browser sees only its own conversations and may send 20 messages a minute, with a total limit of
-    120. There is no login: anyone who can reach the port can chat, so put an authenticating proxy
-    in front of it.
+    120. It opens only for your account on this machine, until it has a **password** or is
+    **Public**. Visitors answer questions and approve tools only if you turn that on.
 
     **API path**: a path such as `/v1` serves `/v1/chat/completions` and `/v1/models` for OpenAI's
     clients, which must send the **API key**. The model's name is that of this node, or of its tab.
@@ -80,6 +80,7 @@ class ChatIn(NodeWithCredentials):
                     "never": "Never",
                 }
             ),
+            "public": hint(section="Page visitors"),
             "visitors_details": hint(section="Page visitors"),
             "visitors_answer": hint(section="Page visitors"),
             "most_characters": hint(section="Limits and storage", half=True),
@@ -90,7 +91,10 @@ class ChatIn(NodeWithCredentials):
         },
         browse={"file": Browse("new")},
     )
-    credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"key": "password"}
+    credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {
+        "key": "password",
+        "password": "password",
+    }
 
     greeting: str = text_field("How can I help?", title="Greeting")
     page: str = text_field(
@@ -101,7 +105,7 @@ class ChatIn(NodeWithCredentials):
     stream: bool = Field(default=True, title="Stream responses")
     images: bool = Field(default=True, title="Accept images")
     visitors_details: bool = Field(default=True, title="See tool calls, cost and error details")
-    visitors_answer: bool = Field(default=True, title="Answer questions and approve tools")
+    visitors_answer: bool = Field(default=False, title="Answer questions and approve tools")
     most_characters: int = Field(default=20_000, ge=1, le=500_000, title="Maximum message length")
     timeout_s: float = Field(
         default=600,
@@ -111,6 +115,11 @@ class ChatIn(NodeWithCredentials):
     )
     file: str = text_field(title="File", description="Default: TAB.chats.sqlite.")
     documents: Literal["auto", "always", "never"] = Field(default="auto", title="Accept documents")
+    public: bool = Field(
+        default=False,
+        title="Public",
+        description="Anyone who can reach the port can open the page, without a password.",
+    )
 
     def reach(self) -> Reach:
         return Reach(write=[self.file] if self.file else [])
@@ -124,7 +133,10 @@ class ChatIn(NodeWithCredentials):
             ChatBackend,
         )
         from vgd_kernel.features.ai.nodes._chat_conversations import ChatSettings, Conversations
+        from vgd_kernel.features.tables.reports.pages.page_node import check_access
 
+        if self._credentials["password"] or self.public:
+            check_access(self.page.strip(), self._credentials["password"], is_public=self.public)
         values = {field.name: getattr(self, field.name) for field in fields(ChatSettings)}
         chat = Conversations(ctx, ChatSettings(**values))
         ctx.share(chat)
@@ -141,16 +153,21 @@ class ChatIn(NodeWithCredentials):
 
     def _serve_page(self, ctx: Context, chat: Conversations) -> None:
         from vgd_kernel.features.ai.nodes._chat_page import ChatPage
+        from vgd_kernel.system.first_hop import owner_link
+        from vgd_kernel.system.http_access import Access
 
+        password = self._credentials["password"]
+        access = Access(password=password, is_public=self.public, uses_browser_prompt=True)
         server = ctx.service(HttpServer)  # type: ignore[type-abstract]  # by protocol
         path = "/" + self.page.strip().strip("/")
         try:
-            ctx.on_close(server.add_app(path, ChatPage(chat)))
+            ctx.on_close(server.add_app(path, ChatPage(chat), access))
         except FlowError as error:  # not fatal: a test may run beside a live run
             ctx.status("red", "ring", error.seen)
             ctx.log(f"The chat page is unavailable: {error}", level="warn")
         else:
             if server.detour:
                 ctx.log(server.detour, level="warn")
-            chat.url = f"{server.scheme}://localhost:{server.port}{server.root}{path}"
+            url = f"{server.scheme}://localhost:{server.port}{server.root}{path}"
+            chat.url = url if password or self.public else owner_link(url)
             ctx.status("green", "dot", f"page on port {server.port}")

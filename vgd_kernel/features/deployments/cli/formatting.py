@@ -83,4 +83,11 @@ def url_lines(status: Mapping[str, Any]) -> list[str]:
     >>> url_lines({"urls": [{"kind": "http", "method": "GET", "url": "http://127.0.0.1:1880/a"}]})
     ['GET http://127.0.0.1:1880/a']
     """
-    return [f"{each['method'] or each['kind']} {each['url']}" for each in status.get("urls", ())]
+    from vgd_kernel.system.first_hop import owner_link
+
+    lines = []
+    for each in status.get("urls", ()):
+        is_guarded = each["kind"] not in ("http", "websocket", "dashboard")
+        url = owner_link(each["url"]) if is_guarded else each["url"]
+        lines.append(f"{each['method'] or each['kind']} {url}")
+    return lines

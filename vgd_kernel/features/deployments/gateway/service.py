@@ -206,7 +206,11 @@ class Gateway:
         """Name a port at which other machines can call a webhook without a password, if any."""
         if not route.is_webhook or self._ports is None:
             return ""
-        ports = [("the server's port", self._ports.settings.http_host, self._routes.guarded_kinds)]
+        settings, own_kinds = self._ports.settings, self._routes.guarded_kinds
+        ports: list[tuple[str, str, Sequence[str]]]
+        ports = [("the server's port", settings.http_host, own_kinds)]
+        if route.labels:
+            ports.append(("the port of its workers", settings.http_worker_host, own_kinds))
         if self._front is not None:
             ports.append(("the port of vgd serve", self._front.holder.host, self._front.guarded))
         for worker in self._workers.values():

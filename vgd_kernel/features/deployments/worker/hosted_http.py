@@ -26,7 +26,7 @@ from vgd_kernel.services.network.port_holders import Holder, Role
 from vgd_kernel.services.network.responses import Receive, Send
 from vgd_kernel.services.network.tunnel import refuse
 from vgd_kernel.system.http import LOOPBACK, shared_origin
-from vgd_kernel.toolkit.net.http import AsgiApp, HttpRoute, MessageSocket
+from vgd_kernel.toolkit.net.http import AccessRule, AsgiApp, HttpRoute, MessageSocket
 
 RETRY_S = 1.0
 """How often a worker retries a port that is in use."""
@@ -258,10 +258,12 @@ class ReplicaHttp(FlowHttpServer):
             super().add_socket(path, handle), lambda: routes.add_socket(path, handle)
         )
 
-    def add_app(self, prefix: str, app: AsgiApp) -> Remove:
+    def add_app(self, prefix: str, app: AsgiApp, access: AccessRule | None = None) -> Remove:
         """Mount an application at a path prefix; return a function that removes it."""
         apps = self._worker.routes.apps
-        return self._share(super().add_app(prefix, app), lambda: apps.add(prefix, app))
+        return self._share(
+            super().add_app(prefix, app, access), lambda: apps.add(prefix, app, access)
+        )
 
     def _share(self, remove_own: Remove, add_shared: Callable[[], Remove]) -> Remove:
         """Add a route to the worker's own port, too, unless another replica has it there."""

@@ -58,6 +58,7 @@ async def serve() -> None:
     variables = {
         **process_environment(),
         **settings.sandbox.for_spaces(),
+        "VGD_HTTP_TRUST_ACCOUNT": "false",  # spaces and users may share an account
         **periodic_tasks.variables(),
     }
     variables |= {name: hub[name] for name in ("VGD_ALERT_TO",) if name in hub}  # spaces alert

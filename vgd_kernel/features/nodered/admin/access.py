@@ -1,6 +1,6 @@
 """Authentication and authorization for the admin API: tokens, passwords and permissions.
 
-If no tokens or users are configured, all requests are allowed. Sessions are stored in
+If no tokens or users are configured, only the owner is admitted. Sessions are stored in
 ``.sessions.json``, so that they survive a restart. Source: Node-RED, ``editor-api/lib/auth``.
 """
 
@@ -16,7 +16,8 @@ from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.features.nodered.runtime.files import RuntimeFiles
 from vgd_kernel.features.nodered.settings import LoginFunctions, ServeSettings
 from vgd_kernel.services.rights.passwords import password_matches
-from vgd_kernel.system.http import host_name, is_local_host, is_own_origin
+from vgd_kernel.system import http_access
+from vgd_kernel.system.http_access import Refusal, Request
 
 TOKEN_BYTES = 128
 """The random bytes in a token, as in Node-RED."""
@@ -59,7 +60,6 @@ class Access:
         self,
         settings: ServeSettings,
         files: RuntimeFiles,
-        own_name: str,
         now: Callable[[], float] = time.time,
         functions: LoginFunctions | None = None,
     ) -> None:
@@ -68,7 +68,6 @@ class Access:
         Args:
             settings: The configured tokens and users.
             files: Stores the sessions.
-            own_name: The host name or address that the server listens on.
             now: Returns seconds since the epoch.
             functions: The ``adminAuth`` functions, which provide additional users.
 
@@ -76,7 +75,6 @@ class Access:
             FlowSyntaxError: The sessions file is not valid JSON.
         """
         self._settings = settings
-        self._own_name = own_name
         self._path = files.folder / ".sessions.json"
         self._files = files
         self._now = now
@@ -93,26 +91,17 @@ class Access:
         """Whether authentication is required."""
         return self._settings.is_guarded
 
-    def check_origin(self, headers: Mapping[str, Any]) -> None:
-        """Without authentication, raise `RefusedError` for a foreign host or origin."""
+    def refusal(self, scope: Mapping[str, Any]) -> Refusal | None:
+        """Return why a request is refused where no login is configured, or None."""
         if self.is_guarded or self._settings.insecure:
-            return
-        host, origin = str(headers.get("host", "")), headers.get("origin")
-        cors = self._settings.admin_cors
-        if host and not is_local_host(host, listens_on=self._own_name):
-            seen = (
-                f'is for the host "{host_name(host) or host}" instead of an IP address or localhost'
-            )
-        elif is_own_origin(origin, host) or (cors is not None and cors.names(str(origin))):
-            return
-        else:
-            seen = f"comes from the origin {origin}"
-        raise RefusedError(
-            f"The request {seen}, which is not allowed without authentication. Set "
-            "VGD_ADMIN_TOKEN, or pass --insecure.",
-            status=403,
-            code="forbidden",
-        )
+            return None
+        request, cors = Request(scope), self._settings.admin_cors
+        if cors is not None and cors.names(request.headers.get("origin", "")):
+            request.headers.pop("origin", None)
+        refusal = http_access.Access().refusal(request)
+        if refusal is None:
+            return None
+        return refusal._replace(text=f"{refusal.text} For the admin API, set VGD_ADMIN_TOKEN.")
 
     async def authorize(
         self, token: str | None, permission: str, headers: Mapping[str, Any] | None = None

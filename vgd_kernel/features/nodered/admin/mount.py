@@ -13,13 +13,14 @@ from vgd_kernel.features.nodered.admin.request import LIMIT_BYTES, AdminRequest,
 from vgd_kernel.features.nodered.admin.route_table import METRICS, ROUTES, WELCOME, AdminRoute
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.network.asgi import Serve
+from vgd_kernel.services.network.asgi import Serve, refused_socket
 from vgd_kernel.services.network.cors import CorsSettings, with_headers
 from vgd_kernel.services.network.query import parse_query
 from vgd_kernel.services.network.requests import read_headers
 from vgd_kernel.services.network.responses import Answer, Receive
 from vgd_kernel.services.network.routes import Match, allowed_methods, below, compile_route
-from vgd_kernel.system.http import TooLargeError, read_all
+from vgd_kernel.system.http import TooLargeError, prefers_html, read_all
+from vgd_kernel.system.http_access import Request
 from vgd_kernel.toolkit.net.http import MessageSocket
 
 logger = logging.getLogger(__name__)
@@ -85,11 +86,9 @@ class AdminMount:
         editor = self._editor if scope["path"] == self._root + SOCKET else None
         if editor is None and scope["path"] != f"{self._root}/comms":
             return None
-        try:
-            self._api.access.check_origin(read_headers(scope["headers"]))
-        except RefusedError as error:
-            logger.warning("%s: %s", scope["path"], error)
-            return _closed
+        if refusal := self._api.access.refusal(scope):
+            logger.warning("%s: %s", scope["path"], refusal.text)
+            return refused_socket
         if editor is not None:
             return partial(editor.stream, self._api, read_headers(scope["headers"]))
         return self._api.comms.serve
@@ -123,8 +122,12 @@ class AdminMount:
             query=parse_query(query) if query else {},
             headers=read_headers(scope["headers"]),
         )
+        if refusal := self._api.access.refusal(scope):
+            if not prefers_html(request.headers.get("accept", "")):
+                return error_answer(RefusedError(refusal.text, status=403, code="forbidden"))
+            status, headers, page = refusal.response(Request(scope), for_all_paths=True)
+            return status, tuple(headers.items()), page
         try:
-            self._api.access.check_origin(request.headers)
             if route.permission is not None:
                 request.user = await self._api.access.authorize(
                     token_of(request), route.permission, request.headers
@@ -164,10 +167,6 @@ def _unauthorized(error: UnauthorizedError) -> Answer:
     if not error.challenge:
         return 401, (), b""
     return 401, (("WWW-Authenticate", error.challenge),), b"Unauthorized"
-
-
-async def _closed(socket: MessageSocket) -> None:
-    """Reject a WebSocket by closing it immediately."""
 
 
 async def _preflight(cors: CorsSettings, scope: Any, path: str, receive: Receive) -> Answer:

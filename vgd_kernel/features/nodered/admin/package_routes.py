@@ -43,8 +43,9 @@ async def identify(access: Access, scope: Any) -> dict[str, Any]:
     headers = read_headers(scope["headers"])
     query = parse_query(scope["query_string"].decode("latin-1"))
     token = token_of(AdminRequest(scope["method"], scope["path"], {}, query, headers))
+    if refusal := access.refusal(scope):
+        return {"status": 403, "text": refusal.text}
     try:
-        access.check_origin(headers)
         user = await access.authorize(token, "", headers)
     except UnauthorizedError as error:
         return {"challenge": error.challenge}

@@ -23,6 +23,7 @@ from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.services.network.layers import as_prefix
 from vgd_kernel.services.network.route_matching import Claim
 from vgd_kernel.services.network.webhook_forwarding import Front
+from vgd_kernel.system.first_hop import owner_link
 from vgd_kernel.toolkit.net.loopback import is_loopback
 
 if TYPE_CHECKING:
@@ -57,7 +58,7 @@ class ServedRuntime:
         self._server = server
         self._host = network.http_host
         self._serve = serve
-        access = Access(serve, files, network.http_host, functions=logins)
+        access = Access(serve, files, functions=logins)
         server.routes.admin_root = as_prefix(serve.admin_root) if serve.admin else None
         server.routes.admin_user = partial(identify, access)
         self._api = AdminApi(
@@ -99,7 +100,8 @@ class ServedRuntime:
         else:
             self._unmount = self._server.mount(_EmptyMount())
         if self._serve.admin:
-            logger.info("Server now running at %s", self.url)
+            is_own = not (self._serve.is_guarded or self._serve.insecure)
+            logger.info("Server now running at %s", owner_link(self.url) if is_own else self.url)
         nodes = self._url(self._api.node_root)
         if not self._serve.admin or nodes != self.url:
             logger.info("HTTP nodes are served under %s", nodes)

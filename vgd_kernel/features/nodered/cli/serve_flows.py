@@ -149,12 +149,6 @@ async def serve(arguments: argparse.Namespace, folder: ServedFolder) -> None:
     if why := address_space_problem():
         logger.warning("%s", why)
     admin = settings[ServeSettings]
-    if settings.rights.users and admin.admin and not admin.is_guarded:
-        logger.warning(
-            "[[rights.users]] protects only the REST API. Anyone on this machine can deploy flows "
-            "through Node-RED's admin API without a login. Set VGD_ADMIN_TOKEN, or pass "
-            "--no-admin."
-        )
     sys.path.append(str(files.folder))  # flows may import modules from the folder
     state = state_folder(folder.settings, folder.path) if file is None else None
     served = await open_runtime(

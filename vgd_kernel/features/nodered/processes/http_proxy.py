@@ -27,7 +27,7 @@ from vgd_kernel.services.network.tunnel import (
     serve_tunnel,
 )
 from vgd_kernel.system.http import LOOPBACK
-from vgd_kernel.toolkit.net.http import AsgiApp, HttpRoute, MessageSocket
+from vgd_kernel.toolkit.net.http import AccessRule, AsgiApp, HttpRoute, MessageSocket, unguarded
 
 logger = logging.getLogger(__name__)
 
@@ -122,7 +122,10 @@ class ChildRoutes:
         if refusal := self._server.routes.refusals.get("http"):  # not checked for a route's app
             raise FlowError(refusal)
         app = partial(self._tunnel.serve, route)
-        forwarded = HttpRoute(method, url, lambda *_: None, logger.warning, app=app)
+        # the child applies the route's own rule
+        forwarded = HttpRoute(
+            method, url, lambda *_: None, logger.warning, app=app, access=unguarded
+        )
         self._removals[route] = self._server.add_route(forwarded)
 
     def _add_socket(self, route: str, path: str, *, is_final: bool = False) -> None:
@@ -171,7 +174,7 @@ class ChildServer:
     def add_socket(self, path: str, handle: Callable[[MessageSocket], Awaitable[None]]) -> Remove:
         return self._register(self._routes.add_socket(path, handle), "listen", path)
 
-    def add_app(self, prefix: str, app: AsgiApp) -> Remove:
+    def add_app(self, prefix: str, app: AsgiApp, access: AccessRule | None = None) -> Remove:
         """Refuse, because the planner keeps nodes with applications in the main process."""
         raise FlowError(
             f"{prefix or '/'} can only be served from the main process. Start vgd serve without "

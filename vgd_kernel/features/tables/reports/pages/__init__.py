@@ -2,7 +2,7 @@
 
 Every page is the same HTML document (`shell`), which contains nothing of the flow, and one
 WebSocket (`app`). The password, the data, uploads and downloads all travel over that socket. A page
-therefore needs no cookie, works in the sandbox of a proxy, and has one place that checks `access`.
+therefore needs no cookie, works in the sandbox of a proxy, and has one place that checks access.
 
 The gateway, the server's proxy and a hub only relay the document and the socket. A form's
 submissions take turns in the listening run, whose steps restart before each one

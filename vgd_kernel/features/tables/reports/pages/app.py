@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.tables.reports.pages import shell
-from vgd_kernel.features.tables.reports.pages.access import Access, Request
+from vgd_kernel.system.http_access import Access, Refusal, Request, Response, respond
 
 MAX_VISITORS = 500
 """The open connections of one page."""
@@ -41,7 +41,6 @@ _NO_WEBSOCKET = (
 
 Receive = Callable[[], Awaitable[Mapping[str, Any]]]
 Send = Callable[[dict[str, Any]], Awaitable[None]]
-Response = tuple[int, dict[str, str], bytes]
 
 
 class Visitor:
@@ -111,9 +110,13 @@ class PageApp:
         await asyncio.gather(*self._visits, return_exceptions=True)
 
     async def __call__(self, scope: Any, receive: Receive, send: Send) -> None:
-        request = Request(scope)
         name = scope["path"].removeprefix(scope["root_path"]).removeprefix("/")
-        refusal = self._access.refusal(request)
+        await self.serve(name, scope, receive, send)
+
+    async def serve(self, name: str, scope: Any, receive: Receive, send: Send) -> None:
+        """Serve the ``socket``, a file, or without a name the document."""
+        request = Request(scope)
+        refusal = self._refusal(request)
         if scope["type"] == "websocket":
             await receive()
             if name == "socket" and not refusal and len(self._visits) < MAX_VISITORS:
@@ -122,39 +125,32 @@ class PageApp:
                 await send({"type": "websocket.close"})
             return
         if name == "socket" and scope["method"] == "POST":
-            status, cause = self.diagnose(request)
+            status, cause = self._diagnose(request)
             body = json.dumps({"cause": cause}).encode()
             response = _response(status, body, {"content-type": "application/json"})
         elif refusal:
-            response = _response(403, refusal.encode())
+            response = refusal.response(request)
         elif scope["method"] not in ("GET", "HEAD"):
             response = _response(405, b"Method Not Allowed", {"allow": "GET, HEAD"})
         elif not name:
-            response = await self.document(request)
+            response = await self._file(partial(shell.document, *self._files), request)
         elif name == shell.plotly_name():
             response = await self._file(shell.plotly, request)
         else:
             response = _response(404, b"Not Found")
-        await _respond(send, response)
+        await respond(send, response)
 
-    async def socket(self, scope: Any, receive: Receive, send: Send) -> None:
-        """Serve only ``PATH/socket``, for a page whose `document` has a route of its own."""
-        await self(
-            {**scope, "root_path": scope["root_path"].removesuffix("/socket")}, receive, send
-        )
+    def _refusal(self, request: Request) -> Refusal | None:
+        """Return why a request is refused whatever password its socket would bring."""
+        refusal = self._access.refusal(request, "")
+        return refusal if refusal and refusal.status == 403 else None
 
-    async def document(self, request: Request) -> Response:
-        """Return the page's HTML, or why the sender of a request may not open it."""
-        if refusal := self._access.refusal(request):
-            return _response(403, refusal.encode())
-        return await self._file(partial(shell.document, *self._files), request)
-
-    def diagnose(self, request: Request) -> tuple[int, str]:
+    def _diagnose(self, request: Request) -> tuple[int, str]:
         """Return a status, and why the sender of a request could not open the socket."""
         if request.is_cross_site:
             return 403, _OTHER_ADDRESS
-        if refusal := self._access.refusal(request):
-            return 403, refusal
+        if refusal := self._refusal(request):
+            return 403, refusal.text
         if len(self._visits) >= MAX_VISITORS:
             return 503, "This page has too many visitors. It connects when one of them leaves."
         return 426, _NO_WEBSOCKET
@@ -162,7 +158,7 @@ class PageApp:
     async def _file(self, load: Callable[[], shell.StaticFile], request: Request) -> Response:
         async with self._loading:
             file = await asyncio.to_thread(load)
-        headers = {**file.headers, "vary": "accept-encoding"}
+        headers = {**file.headers, "vary": "accept, accept-encoding"}
         if "gzip" in request.headers.get("accept-encoding", ""):
             return _response(200, file.compressed, {**headers, "content-encoding": "gzip"})
         return _response(200, await asyncio.to_thread(gzip.decompress, file.compressed), headers)
@@ -189,9 +185,9 @@ class PageApp:
         if isinstance(frame, bytes):
             return False
         password = str(frame.get("password", ""))
-        if prompt := self._access.password_prompt(request, password, time.monotonic()):
+        if refusal := self._access.refusal(request, password):
             label = {"label": "Token"} if self._access.is_token else {}
-            await visitor.send({"login": prompt, **label})
+            await visitor.send({"login": refusal.text, **label})
             return False
         await visitor.send({"hello": {"plotly": shell.plotly_name()}, "now": time.time()})
         return True
@@ -200,15 +196,7 @@ class PageApp:
 def _response(status: int, body: bytes, own_headers: Mapping[str, str] | None = None) -> Response:
     headers = {
         "content-type": "text/plain; charset=utf-8",
-        "content-length": str(len(body)),
         "x-content-type-options": "nosniff",
         **(own_headers or {}),
     }
     return status, headers, body
-
-
-async def _respond(send: Send, response: Response) -> None:
-    status, headers, body = response
-    encoded = [(name.encode(), value.encode()) for name, value in headers.items()]
-    await send({"type": "http.response.start", "status": status, "headers": encoded})
-    await send({"type": "http.response.body", "body": body})

@@ -13,7 +13,7 @@ from pydantic import Field, field_validator
 from vgd_kernel.model import Context, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text, has_environment
-from vgd_kernel.toolkit.net.http import PAGE_KEY, HttpServer
+from vgd_kernel.toolkit.net.http import PAGE_KEY, HttpServer, unguarded
 from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
 
@@ -70,8 +70,8 @@ class PageNode(NodeWithCredentials):
 
     def _serve_page(self, ctx: Context, serve: Callable[[Visitor], Awaitable[None]]) -> None:
         """Serve the page until the node stops, and show its address in the status."""
-        from vgd_kernel.features.tables.reports.pages.access import Access
         from vgd_kernel.features.tables.reports.pages.app import PageApp
+        from vgd_kernel.system.http_access import Access
 
         path = "/" + self.url.strip("/")
         key = page_key(ctx, path)
@@ -80,7 +80,7 @@ class PageNode(NodeWithCredentials):
         ctx.on_close(app.close)  # after its route is gone, so that no visitor comes meanwhile
         server = ctx.service(HttpServer)  # type: ignore[type-abstract]  # by protocol
         try:
-            ctx.on_close(server.add_app(path, app))
+            ctx.on_close(server.add_app(path, app, unguarded))  # it asks for the password itself
         except FlowError as error:  # not fatal: a test may run beside a live run
             ctx.status("red", "ring", error.seen)
             ctx.log(f"The page is unavailable: {error}", level="warn")
