@@ -29,6 +29,7 @@ from servers import Served
 from waiting import wait_until
 
 from vgd_kernel.services.nodejs.executable import find_nodejs
+from vgd_kernel.system.first_hop import owner_token
 
 pytestmark = pytest.mark.e2e
 
@@ -391,3 +392,23 @@ def test_a_user_directory_of_node_red_is_served_edited_and_runs_on_node_red_agai
         expect(page.locator(".nrdb-ui-text-label")).to_have_text("Guests")
         expect(page.locator(".nrdb-ui-text-value")).to_have_text("22")
         page.close()
+
+
+def test_a_refused_browser_enters_the_server_s_token(page: Page, tmp_path: Path) -> None:
+    flows = [
+        {"id": "tab", "type": "tab"},
+        node("go", "inject", 120, 80, "out", payload="hello", payloadType="str"),
+        node("out", "debug", 340, 80, wires=[]),
+    ]
+    (tmp_path / "flows.json").write_text(json.dumps(flows), "utf-8")
+    environment = {**os.environ, "VGD_HTTP_TRUST_ACCOUNT": "false"}
+    with Served(tmp_path, "flows.json", environment=environment) as served:
+        served.next_line("Started flows")
+        page.goto(served.url)
+        for scheme in ("dark", "light"):
+            page.emulate_media(color_scheme=scheme)
+            picture(page, f"served-refused-{scheme}")
+        page.get_by_label("Token").fill(owner_token())
+        page.get_by_role("button", name="Open").click()
+        page.get_by_test_id("press-go").click()
+        expect(page.locator(".vgd-sidebar")).to_contain_text("hello")

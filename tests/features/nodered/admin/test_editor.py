@@ -1,7 +1,7 @@
 """The editor's page, questions and live frames."""
 
 import json
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from urllib.parse import urljoin
 
 import aiohttp
@@ -107,8 +107,9 @@ async def test_a_reader_changes_nothing_and_is_disconnected_by_logging_out(serve
 @pytest.mark.parametrize("settings", [{}, {**GUARDED, "admin_default": "read"}])
 async def test_pages_of_other_origins_get_nothing_without_a_login(serve, settings):
     server, origin = await serve(serve=settings), "http://other.example"
-    async with frames(server, origin=origin) as until:
-        assert await until() is None
+    with suppress(aiohttp.WSServerHandshakeError):  # a login would come after it
+        async with frames(server, origin=origin) as until:
+            assert await until() is None
     async with frames(server, origin=server.served.url.rstrip("/")) as until:
         assert (await until())["running"]
     assert (await server.ask("POST", "/vgd-editor/ask/node.send", {}, origin=origin))[0] == 403
