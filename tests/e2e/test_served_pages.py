@@ -339,6 +339,8 @@ def test_a_hub_records_who_answered(hub, page):
         # the driver moves the hub to a free port after its configuration has named the public one
         link = hub.url + re.sub(r"^http://[^/]+", "", raise_alarm(owner))
         assert link.startswith(f"{hub.url}/services/vgd/pages/ada/repairs/approvals?question=")
+        own_port = owner.deployment("repairs")["urls"][0]["url"]
+        assert page.request.get(own_port).status == 403
         owner.share("page", "repairs", "ben")
         log_in(page, link, "ben")
         expect(page.get_by_text("may not answer these questions")).to_be_visible()
