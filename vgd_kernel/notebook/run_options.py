@@ -14,6 +14,7 @@ from vgd_kernel.services.pins import read_pin
 from vgd_kernel.services.run_record import APPENDS_VARIABLE
 from vgd_kernel.settings import whole_environment
 from vgd_kernel.toolkit.runtime.append_log import AppendLog
+from vgd_kernel.toolkit.runtime.platform_context import InNotebook
 from vgd_kernel.toolkit.runtime.read_files import ReadFiles
 from vgd_kernel.toolkit.runtime.watermarks import WATERMARKS_VARIABLE, WatermarkLog
 
@@ -33,6 +34,7 @@ def with_services(
     elif memory.continued_s is None:
         memory.writes = []
     services: dict[type, Any] = {
+        InNotebook: InNotebook(),
         StepMemory: memory,
         AppendLog: AppendLog(memory.writes, is_repeat=memory.continued_s is not None),
         PinReader: PinReader(read_pin),

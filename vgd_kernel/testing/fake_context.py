@@ -319,14 +319,14 @@ class FakeContext(CooperationMixin):
         """Return no nodes: the wires end in `sent`."""
         return []
 
+    @property
+    def is_in_notebook(self) -> bool:
+        """False: the test runs the node alone."""
+        return False
+
     def is_outcome_awaited(self, msg: Message) -> bool:
         """Return True: the test waits for it."""
         return True
-
-    @property
-    def is_error_caught(self) -> bool:
-        """False: there is no catch node."""
-        return False
 
     def on_any_error(self, call: Callable[[str, Message | None], None]) -> None:
         """Do nothing: there are no other nodes."""

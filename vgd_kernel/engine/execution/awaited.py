@@ -1,4 +1,4 @@
-"""Checks whether a caller, catch node, outbox or later step expects a node's result or error."""
+"""Checks whether a caller, batch, outbox or later step expects a node's result or error."""
 
 from itertools import chain
 
@@ -14,7 +14,7 @@ def is_outcome_awaited(components: RunComponents, node: RunningNode, msg: Messag
     reports = components.reports
     return (
         _has_caller(components, msg)
-        or reports.routing.hears_error(node)
+        or reports.routing.receipts.covers(node)
         or node.id in reports.failing
         or node.id in components.batches
         or _precedes_waiting_step(components, node)

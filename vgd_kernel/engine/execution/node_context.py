@@ -47,6 +47,7 @@ from vgd_kernel.toolkit.llm.streaming import Pieces
 from vgd_kernel.toolkit.runtime.buffering import Deliveries, Release, message_in
 from vgd_kernel.toolkit.runtime.platform_context import (
     Batch,
+    InNotebook,
     StartsAtOnce,
     StreamObserver,
     UpstreamNode,
@@ -304,15 +305,14 @@ class NodeContext(CooperationMixin):
     def batch(self) -> Batch | None:
         return self._components.batches.get(self.id)
 
+    @property
+    def is_in_notebook(self) -> bool:
+        return InNotebook in self._components.services
+
     def is_outcome_awaited(self, msg: Message) -> bool:
         from vgd_kernel.engine.execution import awaited  # only during an outage
 
         return awaited.is_outcome_awaited(self._components, self._node, msg)
-
-    @property
-    def is_error_caught(self) -> bool:
-        routing = self._components.reports.routing
-        return routing.has_catch(self._node) and not routing.receipts.covers(self._node)
 
     def on_any_error(self, call: Callable[[str, Message | None], None]) -> None:
         def hear(failed: str, author: str, error: object, msg: Message | None, _: bool) -> None:

@@ -126,18 +126,6 @@ class Routing:
         ]
         return any(taken)
 
-    def hears_error(self, node: RunningNode) -> bool:
-        """Return whether a catch node, or a node that wants receipts, gets a node's errors."""
-        return self.receipts.covers(node) or self.has_catch(node)
-
-    def has_catch(self, node: RunningNode) -> bool:
-        """Return whether a node is in the scope of a catch node."""
-        return any(
-            self._in_scope(self._catches[container], reporter)
-            for reporter, container in self._chain(node)
-            if container in self._catches
-        )
-
     def _catch(
         self,
         reporter: RunningNode,

@@ -762,6 +762,8 @@ class Deployments:
         self._catalog.get(name)
         async with self.rollouts.changing(name):
             self._catalog.get(name)
+            others = [self._catalog.get(other) for other in self._catalog if other != name]
+            end_sessions = await self.controller.session_ender(name, others)
             await asyncio.to_thread(self._store[DeploymentTable].remove, name)
             await asyncio.to_thread(self.sandboxes.choose, name, SandboxChoice())
             self._catalog.forget(name)
@@ -772,6 +774,7 @@ class Deployments:
             self._watchers.post(name, REMOVED)
             await self.gateway.refresh(name)
             await self.models.reload(name)
+            await end_sessions()
 
     async def _changed(self, name: str, kind: DeployKind = "nodes") -> dict[str, Any]:
         """Apply the stored deployment, after letting surplus replicas empty their outboxes."""

@@ -280,6 +280,13 @@ class Broker:
             self._failure = ""
             self._report()
 
+    async def end_session(self) -> None:
+        """Make the broker discard a persistent session, by starting a clean one (3.1.2.4)."""
+        is_connected = asyncio.Event()
+        silent = dict.fromkeys(("birth", "close", "will"))
+        self.connect({"cleansession": True, "sessionExpiry": "", **silent}, is_connected.set)
+        await is_connected.wait()
+
     def _name(self) -> str:
         name = self._values.get("clientid")
         return (f"{name}@" if name else "") + address(self._values)

@@ -1,18 +1,27 @@
 """The mqtt-broker node: the connection that mqtt nodes share."""
 
-from typing import Any
+from collections.abc import Mapping
+from typing import Annotated, Any, ClassVar, Literal
 
-from pydantic import Field, PrivateAttr
+from pydantic import BeforeValidator, Field, PrivateAttr
 
 from vgd_kernel.model import Context, NodeSpec, config_field, text_field
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import Form, hint
 from vgd_kernel.nodes.network._mqtt_broker import Broker, address
 from vgd_kernel.nodes.network._mqtt_values import QOS_LABELS
+from vgd_kernel.toolkit.js.values import truthy
+from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
 from vgd_kernel.toolkit.security.guard import Reach, hosts_named
 
 _VERSION_5 = {"protocolVersion": ["5"]}
+
+_CleanSession = Annotated[
+    Literal["auto", True, False],
+    BeforeValidator(lambda value: value if value == "auto" else truthy(value)),
+]
+"""Node-RED takes "auto" for true. See `features.deployments.mqtt_sessions` for deployments."""
 
 
 def _message_form(moment: str, label: str) -> Form:
@@ -41,6 +50,9 @@ class MqttBroker(NodeWithCredentials):
     - **Clean session**: the broker deletes subscriptions and messages on disconnect. A persistent
       session requires a client ID, and the broker keeps both until the client reconnects. With MQTT
       5, it keeps them for **Session expiry** seconds, or indefinitely if that is empty or 0
+    - **Except in a deployment** (`auto`): a deployment that subscribes has a persistent session,
+      which ends when it is removed. Each replica gets its own client ID, unless you enter one. A
+      run in a notebook adds a suffix to your client ID, so that it leaves that session alone
     - **Birth**, **close** and **last will**: messages sent when the connection is opened, closed or
       lost
 
@@ -79,7 +91,9 @@ class MqttBroker(NodeWithCredentials):
             ),
             "clientid": hint(),
             "keepalive": hint(),
-            "cleansession": hint(),
+            "cleansession": hint(
+                labels={"auto": "Except in a deployment", "true": "Always", "false": "Never"}
+            ),
             "autoConnect": hint("Connect automatically", "", widget="checkbox"),
             "autoUnsubscribe": hint(
                 "Unsubscribe before disconnecting",
@@ -97,6 +111,7 @@ class MqttBroker(NodeWithCredentials):
             **_message_form("will", "when lost"),
         },
     )
+    absent: ClassVar[Mapping[str, Any]] = {"cleansession": True}
 
     broker: Text = text_field("", title="Server")
     port: Text = text_field("1883", title="Port")
@@ -108,13 +123,14 @@ class MqttBroker(NodeWithCredentials):
     compatmode: Flag = Field(default=False, title="MQTT 3.1 (legacy)")
     protocol_version: Text = text_field("4", title="Protocol", alias="protocolVersion")
     keepalive: Text = text_field("60", title="Keep alive (seconds)")
-    cleansession: Flag = Field(
-        default=True,
+    cleansession: _CleanSession = Field(
+        default="auto",
         title="Clean session",
         description=(
-            "If off, the broker retains subscriptions and messages while this client is "
+            "Without one, the broker retains subscriptions and messages while this client is "
             "disconnected."
         ),
+        json_schema_extra={"default": True},  # the form shows this for an entry without the field
     )
     auto_unsubscribe: Flag = Field(default=True, title="Unsubscribe", alias="autoUnsubscribe")
     birth_topic: Text = text_field("", title="Birth topic", alias="birthTopic")
@@ -157,9 +173,11 @@ class MqttBroker(NodeWithCredentials):
 
     def start(self, ctx: Context) -> None:
         """Prepare the connection; the first node that uses it connects."""
+        values = self.model_dump(by_alias=True)
         if not self.cleansession and not self.clientid:
             ctx.log("No client ID set, using clean session", level="warn")
-        values = self.model_dump(by_alias=True)
+        if self.cleansession == "auto" and self.clientid and platform(ctx).is_in_notebook:
+            values["clientid"] = f"{self.clientid}-{ctx.new_id()[-6:]}"
         values["username"] = self._credentials["user"]
         values["password"] = self._credentials["password"]
         self._connection = Broker(ctx, values)

@@ -21,6 +21,10 @@ class StartsAtOnce:
     """Marks a run whose sources skip the delay of `PlatformContext.after_start`."""
 
 
+class InNotebook:
+    """Marks a run that a notebook or a canvas has started."""
+
+
 @dataclass(frozen=True, slots=True)
 class UpstreamNode:
     """A node in `PlatformContext.upstream`.
@@ -89,6 +93,10 @@ class PlatformContext(Context, Protocol):
     @property
     def run_name(self) -> str:
         """The name of the flow or deployment replica. It is stable across restarts."""
+
+    @property
+    def is_in_notebook(self) -> bool:
+        """Whether the run is marked as `InNotebook`, and so may run beside its deployment."""
 
     @property
     def has_time_limit(self) -> bool:
@@ -164,11 +172,7 @@ class PlatformContext(Context, Protocol):
         """The batch that this node is a step of now."""
 
     def is_outcome_awaited(self, msg: Message) -> bool:
-        """Return whether a caller, catch node, outbox or later step expects a result or error."""
-
-    @property
-    def is_error_caught(self) -> bool:
-        """Whether the node's errors go to a catch node, and not to an outbox node before it."""
+        """Return whether a caller, batch, outbox or later step expects a result or error."""
 
     def on_any_error(self, call: Callable[[str, Message | None], None]) -> None:
         """Register a callback for ``(node ID, message)`` of the run's errors, caught or not."""

@@ -494,6 +494,13 @@ class Controller:
         self._events.put_nowait((event, handled))
         return handled
 
+    async def session_ender(
+        self, name: str, others: Iterable[DeploymentSpec]
+    ) -> Callable[[], Awaitable[object]]:
+        """See `Orders.session_ender`; the sessions of other deployments stay."""
+        shared_ids = {client.client_id for spec in others for client in spec.mqtt_clients}
+        return await self._orders.session_ender(name, shared_ids)
+
     def forget(self, name: str) -> None:
         self._wirer.forget(name)
         self.backlogs.forget(name)

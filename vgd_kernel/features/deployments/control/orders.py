@@ -4,7 +4,8 @@ import asyncio
 import contextlib
 import logging
 import sys
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Collection, Iterable
+from functools import partial
 from typing import Any, Protocol
 
 from vgd_kernel.features.deployments.bundle_manager import BundleManager
@@ -27,9 +28,10 @@ from vgd_kernel.features.deployments.control.placement_events import (
 from vgd_kernel.features.deployments.control.placement_state import PlacementMachine
 from vgd_kernel.features.deployments.control.wiring_publisher import WiringPublisher
 from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.features.deployments.mqtt_sessions import is_automatic, with_sessions
 from vgd_kernel.features.deployments.packages import bring_packages
 from vgd_kernel.features.deployments.partitions import Crossing
-from vgd_kernel.features.deployments.replicas import deployment_of, partition_of
+from vgd_kernel.features.deployments.replicas import Copy, deployment_of, machine_of, partition_of
 from vgd_kernel.features.deployments.state_sync import StateWriter, split_state, to_rows
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 from vgd_kernel.features.deployments.worker_requirements import with_qualified_types
@@ -273,15 +275,16 @@ class Orders:
             await self._supply(
                 link, revision, order.name, lambda: self._link_of(order.name, order.epoch) is link
             )
-            return await asyncio.to_thread(self._flow, revision, partition_of(order.name), device)
+            return await asyncio.to_thread(self._flow, revision, order.name, device)
         except VgdError:
             if self._link_of(order.name, order.epoch) is link:
                 await self._request(link, "stop", name=order.name)
             raise
 
-    def _flow(self, revision: Revision, partition: str, device: str) -> _Prepared:
-        """Return a partition's flow for its worker, all crossings, its variables and secrets."""
-        entries, crossings = self._wirer.partition(revision, partition)
+    def _flow(self, revision: Revision, copy: str, device: str) -> _Prepared:
+        """Return a replica's flow for its worker, all crossings, its variables and secrets."""
+        entries, crossings = self._wirer.partition(revision, partition_of(copy))
+        entries = with_sessions(entries, partial(self._identity, copy))
         environment, secrets = dict(revision.environment), self._store[DeploymentTable].secrets
         if device:
             environment |= secrets.resolve_variables(revision.devices.of(device))
@@ -290,6 +293,63 @@ class Orders:
         flow = self._controller.give(entries)
         values = filter(None, map(secrets.get, references_in(entries)))
         return flow, crossings, environment, list(values)
+
+    def _identity(self, copy: str) -> str:
+        """Return a text that no other replica of any deployment or server has. It blocks."""
+        row = self._store[DeploymentTable].get(deployment_of(copy))
+        return f"{self._store.cluster_id()} {row and row.created} {copy}"
+
+    async def session_ender(
+        self, name: str, shared_ids: Collection[str]
+    ) -> Callable[[], Awaitable[object]]:
+        """Return a function that ends a deployment's MQTT sessions once it has been removed.
+
+        Its revisions and secrets are gone by then, so they are read now.
+
+        Args:
+            shared_ids: The client IDs of other deployments, whose sessions stay.
+        """
+        item = self._controller.machine.items.get(name)
+        copies = [(it, it.runs or item.revision) for it in item.copies.values()] if item else []
+        endings = []
+        for copy, number in copies:
+            with contextlib.suppress(VgdError):  # its part or a secret is gone
+                if order := await asyncio.to_thread(self._ending, copy, number, shared_ids):
+                    endings.append(partial(self._end_sessions, copy.last_machine, order))
+        return lambda: asyncio.gather(*(end() for end in endings))
+
+    def _ending(
+        self, copy: Copy, number: int, shared_ids: Collection[str]
+    ) -> dict[str, Any] | None:
+        """Return the request that ends a replica's sessions, or None if it has none."""
+        revision = self._store[DeploymentTable].revision(deployment_of(copy.id), number)
+        automatic = {it["id"] for it in revision.flow if is_automatic(it)} if revision else set()
+        if revision is None or not automatic:
+            return None
+        flow, _, environment, _ = self._flow(revision, copy.id, copy.device)
+        flow, sandbox = self._controller.confine(revision, flow)
+        sessions = (it for it in flow if it["id"] in automatic and not it["cleansession"])
+        brokers = [it for it in sessions if it["clientid"] not in shared_ids]
+        settings = [it for it in flow if it["type"] in ("tab", "global-config", "tls-config")]
+        order = {
+            "name": copy.id,
+            "epoch": copy.epoch,
+            "revision": number,
+            "flow": [*settings, *brokers],
+            "environment": environment,
+            "origin": revision.origin.to_json(),
+            "sandbox": sandbox,
+        }
+        return order if brokers else None
+
+    async def _end_sessions(self, machine: str, order: dict[str, Any]) -> None:
+        """Ask a worker of the replica's last machine, since others may not reach its brokers."""
+        for link in self._controller.links.values():
+            if machine_of(link.card) == machine:
+                order = order | {"is_local": link.card.embedded}
+                await self._request(link, "end_sessions", order=order)
+                return
+        logger.warning("The MQTT sessions of %s remain: its worker is offline", order["name"])
 
     async def _follow_on(self, order: FollowOn) -> None:
         journal = self._journals.get(deployment_of(order.name))

@@ -327,6 +327,8 @@ class Endpoint:
             case "outboxes":
                 await await_delivery(lambda: waiting_messages(request["of"]), request["limit_s"])
                 return self.outboxes()
+            case "end_sessions":
+                return await self._host.end_sessions(Order(**request["order"]))
             case "cluster":
                 return self._membership.join_cluster(str(request["cluster"]))
             case "mesh":

@@ -13,7 +13,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.engine import RunOptions
+from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.engine.execution.sandbox_guard import SandboxSite
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.planning.differences import DeployKind
@@ -31,9 +31,9 @@ from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
-from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.registry import Registry, has_type
 from vgd_kernel.services.confinement.entries import asked_by
 from vgd_kernel.system.tasks import TaskSet, awake_timeout
 from vgd_kernel.toolkit.net.http import HttpServer
@@ -387,6 +387,35 @@ class FlowHost:
         if self.http is not None:
             self.http.forget(name)
         logger.info("stopped %s, epoch %d", name, flow.order.epoch)
+
+    async def end_sessions(self, order: Order) -> None:
+        """Stop a removed replica, and end the sessions of the MQTT broker nodes in an order.
+
+        Raises:
+            FlowError: A broker cannot be reached.
+        """
+        await self.stop(order.name, epoch=order.epoch)
+        policy, site = self._sandbox_of(order)
+        origin = Origin.from_json(order.origin)
+        options = RunOptions(
+            name=order.name,
+            services={**self._services, Policy: policy, SandboxSite: site},
+            environment={**policy.visible(self._environment), **order.environment},
+            folder=folder_on_worker(origin, Path.cwd(), is_local=order.is_local),
+            strict=False,
+        )
+        run = await start(FlowDocument(order.flow), self._registry, options)
+        plans = [run.plan_of(entry["id"]) for entry in order.flow if has_type(entry, "mqtt-broker")]
+        brokers: list[Any] = [plan.config for plan in plans if plan and plan.config]
+        try:
+            async with asyncio.timeout(STOP_LIMIT_S):
+                await asyncio.gather(*(broker.connection.end_session() for broker in brokers))
+        except TimeoutError:
+            raise FlowError(
+                f'An MQTT broker of "{order.name}" cannot be reached, so it keeps the session.'
+            ) from None
+        finally:
+            await run.stop()
 
     async def block_workers(self, keys: Iterable[str]) -> None:
         """Block the workers with these keys, and drop their connections."""
