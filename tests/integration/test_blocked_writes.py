@@ -1,4 +1,4 @@
-"""A blocked write whose errors a catch node expects names its cause, and remedies that work."""
+"""A blocked write that must fail in an outage names its cause, and remedies that work."""
 
 import asyncio
 import contextlib
@@ -32,8 +32,9 @@ class Site:
         broker = flow.mqtt_broker("127.0.0.1", port=self.port, client_id="p", clean_session=False)
         readings = flow.mqtt_in("t", qos=1, broker=broker)
         source = readings.outbox() if remedy == "outbox node" else readings
-        source.sql(INSERT, url=self.pooler.url, name="store", timeout_s=120)
-        flow.catch(**({"scope": [readings.id]} if remedy == "scope" else {})).debug()
+        on_outage = "wait" if remedy == "wait" else "fail"
+        source.sql(INSERT, url=self.pooler.url, name="store", timeout_s=120, on_outage=on_outage)
+        flow.catch().debug()
         await self.platform.deployments.put("plant", flow.entries())
         await until(lambda: self.status()["condition"]["state"] == "running")
         await self.publish([0])
@@ -96,8 +97,8 @@ async def test_the_status_log_and_alert_name_what_blocks_a_write(tmp_path, block
             assert reason.startswith(
                 f'Not taking messages: node "store" (sql) waits for {obstacle}'
             )
-            assert "because a catch node expects their errors" in reason
-            assert reason.endswith("scope to other nodes, or put an outbox node before this node.")
+            assert 'because the node has on_outage="fail"' in reason
+            assert reason.endswith('set "During an outage" to "Wait on disk".')
             assert reason in site.log()
             assert site.log().count(f"It waits for {obstacle}") == 1
         await until(lambda: site.status()["condition"]["state"] == "running")
@@ -105,7 +106,7 @@ async def test_the_status_log_and_alert_name_what_blocks_a_write(tmp_path, block
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("remedy", ["scope", "outbox node"])
+@pytest.mark.parametrize("remedy", ["wait", "outbox node"])
 async def test_a_remedy_keeps_more_readings_than_the_broker_can_queue(tmp_path, remedy):
     async with running_site(tmp_path) as site:
         await site.deploy(remedy)
@@ -115,5 +116,5 @@ async def test_a_remedy_keeps_more_readings_than_the_broker_can_queue(tmp_path, 
                 count = first + 799
                 await until(lambda n=count: site.status().get("outboxes", {}).get("messages") == n)
         await until(lambda: site.database.rows() == list(range(2401)))
-        assert "catch node" not in site.log()
+        assert "on_outage" not in site.log()
         assert "Not taking messages" not in site.log()

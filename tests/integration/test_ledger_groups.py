@@ -14,7 +14,10 @@ from pgbouncer_server import pgbouncer
 from postgres_server import postgres_server
 from rotation import todays
 from test_ledger import BAD_EVERY, Plant
-from waiting import until
+from waiting import until, until_value
+
+import vgd_kernel as vgd
+from vgd_kernel.features.monitoring.series.levels import flow_levels
 
 pytestmark = [
     pytest.mark.integration,
@@ -199,6 +202,67 @@ class GroupPlant(Plant):
         await self.check()
         for table in WRITERS:
             assert [n for n, times in Counter(self.rows(table)).items() if times > 1] == [], table
+
+
+class DefaultPlant(GroupPlant):
+    """Its broker node has the defaults of a new one, and a catch node may log the errors."""
+
+    def __init__(self, folder, database, *, has_catch):
+        super().__init__(folder, database)
+        self.has_catch, self.log = has_catch, folder / "errors.txt"
+
+    def entries(self):
+        tab, _, source, *writers = super().entries()
+        flow = vgd.Flow()
+        flow.mqtt_broker("127.0.0.1", port=self.broker_port, id="broker")
+        central = {"z": "t", "vgd": source["vgd"]}
+        line = "{{error.source.id}} {{payload.n}}"
+        logging_nodes = [
+            {"id": "catch", "type": "catch", "wires": [["line"]], **central},
+            {"id": "line", "type": "template", "template": line, "wires": [["log"]], **central},
+            {"id": "log", "type": "file", "filename": str(self.log), **central},
+        ]
+        nodes = [source, *writers, *(logging_nodes if self.has_catch else ())]
+        return [tab, flow.entry("broker"), *nodes]
+
+    async def dead_letters(self):
+        failed = await super().dead_letters()
+        for line in self.log.read_text().splitlines() if self.log.exists() else ():
+            table, number = line.split()
+            failed[table].add(int(number))
+        return failed
+
+    async def queued(self):
+        return flow_levels(await self.platform.collector.collect(), "plant")["queued"]
+
+
+@pytest.mark.parametrize("has_catch", [True, False])
+async def test_the_defaults_store_every_reading_through_outages_and_a_stop(tmp_path, has_catch):
+    with postgres_server() as database:
+        plant = DefaultPlant(tmp_path, database, has_catch=has_catch)
+        async with plant.running():
+            service = plant.platform.deployments
+            await plant.publish(20)
+            await plant.recover()
+
+            # 1. Two faults each outlast the broker's queue of 1,000.
+            async with plant.outage():
+                await plant.publish(240)
+                await until_value(plant.queued, lambda n: n == 240 * BURST * len(WRITERS))
+            await plant.catch_up()
+            await plant.outlast(plant.lock, "holds a lock")
+
+            # 2. While the deployment is stopped, 900 readings arrive.
+            await service.set_desired("plant", running=False)
+            await until(lambda: service.describe("plant")["state"] == "stopped")
+            await service.controller.settled("plant")
+            await plant.publish(180)
+            await service.set_desired("plant", running=True)
+            await plant.catch_up()
+
+            assert [plant.rows(table) for table in WRITERS] == [plant.good()] * len(WRITERS)
+            bad = set(plant.sent) - set(plant.good())
+            assert await plant.dead_letters() == dict.fromkeys(WRITERS, bad)
 
 
 @pytest.fixture

@@ -4,6 +4,7 @@ All three are local files, so a flow keeps working while its server or receiver 
 Workers merge tables with each other over the mesh, column by column, without a server.
 
 - `outbox`: a durable queue for messages that must wait for their receiver.
+- `forwarder`: the loop that delivers such a queue, for the *outbox* and *sql* nodes.
 - `files`: opens the files of outboxes and caches, and implements the cache.
 - `tables`: `tables.table_file` holds a machine's tables, `tables.versions` has the pure rules for
   merging a row, and `tables.sync` exchanges changes between workers. `tables.relay` does that
@@ -15,4 +16,4 @@ Workers merge tables with each other over the mesh, column by column, without a 
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("deployments",), exports=("model", "outbox"))
+FEATURE = Feature(requires=("deployments",), exports=("forwarder", "model", "outbox"))

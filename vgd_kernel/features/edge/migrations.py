@@ -1,14 +1,20 @@
-"""The migration of outboxes, which runs when a queue is opened."""
+"""The migrations of stored *outbox* nodes, and that of a queue, which runs when it is opened."""
 
 import sqlite3
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import closing
 from pathlib import Path
 
+from vgd_kernel.model.migrations.steps import Fields
 from vgd_kernel.system.durable_log import DurableLog, LogInUseError
 from vgd_kernel.system.sqlite import connect, lock
 
 PAGE_BYTES = 4 << 20
+
+
+def waiting_when_full(entry: Fields, flow: Mapping[str, Fields]) -> Fields:
+    """Give an *outbox* node its new default, because the old one lost messages."""
+    return {"when_full": "wait"} if entry.get("when_full") == "drop" else {}
 
 
 def migrate_outbox(

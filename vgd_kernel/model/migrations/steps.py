@@ -71,6 +71,7 @@ MIGRATIONS = (
         {"unmatched": "allow", "leftSuffix": "", "rightSuffix": "_2", "keepKeys": False},
     ),
     Migration(2, "offer", rewrite=_callers_do_not_approve),
+    Migration(2, "outbox", rewrite="waiting_when_full", undigested=("when_full",)),
     Migration(1, "pipe", {"tables": [], "namedTables": {}}),
     Migration(
         1,
@@ -119,6 +120,7 @@ MIGRATIONS = (
         },
     ),
     Migration(2, "sql", rewrite="staging_table"),
+    Migration(3, "sql", {"on_outage": "wait"}),
     Migration(1, "structured output", {"code": "", "sandbox": ""}),
     Migration(1, "window", {"expression": "", "descending": True, "keyFormulas": []}),
     Migration(

@@ -112,8 +112,30 @@ async def test_values_keep_their_types(plant):
         assert "msg.payload cannot be stored" in failed["error"]["message"]
 
 
-async def test_a_full_outbox_drops_the_oldest_and_says_so(plant, sink, log):
-    async with plant(outbox(size_mib=0.001), sink) as flow:
+async def test_a_full_outbox_holds_its_source_back_and_loses_nothing(plant, sink, log):
+    source = {"id": "tick", "type": "inject", "repeat": "0.1", "wires": [["box"]]}
+    source |= {"payload": "-1", "payloadType": "num"}
+    async with plant(source, outbox(size_mib=0.001), sink) as flow:
+        send(flow, range(100))
+        await flow.shows("box", "100 waiting: failed")
+        await flow.clock.advance(10)
+        assert "its outbox is full" in str(flow.run.faults())
+        assert flow.run.counters()["box"].received < 110
+        log.parent.mkdir()
+        await flow.clock.advance(60)
+        await flow.shows("box", "empty")
+        await flow.clock.advance(1)
+        await flow.until(lambda: -1 in lines(log))
+        assert lines(log)[:100] == list(range(100))
+
+
+async def test_a_stored_outbox_waits_unless_it_was_set_to_refuse():
+    stored = [outbox(when_full="drop"), outbox(id="chosen", when_full="refuse")]
+    assert [entry["when_full"] for entry in FlowDocument(stored)] == ["wait", "refuse"]
+
+
+async def test_a_full_outbox_may_drop_the_oldest_and_says_so(plant, sink, log):
+    async with plant(outbox(size_mib=0.001, when_full="drop", vgdVersion=2), sink) as flow:
         send(flow, range(100))
         await flow.shows("box", "dropped: failed")
         assert any("is dropping its oldest" in line for line in flow.logs)

@@ -1,11 +1,15 @@
 """The writes of a deployed sql node wait in an outbox while its server is down."""
 
+import asyncio
+
+import psycopg
 import pytest
 from patience import PATIENCE_S
 from postgres_server import postgres_server
 from sql_plant import INSERT, Plant
 from waiting import until
 
+from vgd_kernel.features.sql.drivers.postgres_driver import PostgresDriver
 from vgd_kernel.features.sql.running import outbox
 from vgd_kernel.services.outboxes import waiting_messages
 from vgd_kernel.toolkit.net.http import HttpResponse
@@ -69,6 +73,66 @@ async def test_stored_writes_come_first_after_a_restart_and_a_bad_one_fails_alon
     assert (plant.rows(), plant.failed) == ([1, 3, 4], [-2])
 
 
+async def test_a_catch_node_gets_only_what_waiting_cannot_cure(plant):
+    catch = {"id": "catch", "type": "catch", "wires": [["log"]]}
+    async with plant.running(catch, {"id": "log", "type": "debug"}):
+        with plant.outage():
+            plant.send([1, -2, 3])
+            await until(lambda: waiting_messages() == 3)
+        await until(lambda: (plant.received(), plant.received("log")) == (2, 1))
+    assert (plant.rows(), plant.failed) == ([1, 3], [-2])
+
+
+async def test_repeats_are_skipped_a_group_at_a_time(plant, monkeypatch):
+    calls, run_each = [], PostgresDriver.run_each
+    monkeypatch.setattr(PostgresDriver, "run_each", lambda *it: calls.append(1) or run_each(*it))
+
+    def send(numbers):
+        for n in numbers:
+            plant.send([n], _msgid=f"reading-{n}")
+
+    async with plant.running(exactly_once=True):
+        send(range(0, 600, 2))
+        await until(lambda: plant.received() == 300)
+        with plant.outage():
+            send(n // 2 for n in range(1200))
+            await until(lambda: waiting_messages() == 1200)
+            calls.clear()
+        await until(lambda: plant.received() == 1500)
+    assert (plant.rows(), plant.failed) == ([*range(0, 600, 2), *range(1, 600, 2)], [])
+    assert len(calls) < 40
+
+
+@pytest.mark.parametrize("script", ["", "SELECT 1; "], ids=["pipeline", "script"])
+async def test_a_write_that_loses_a_deadlock_is_repeated(plant, script):
+    plant.execute("INSERT INTO readings (n) VALUES (0), (0)")
+    update = "UPDATE readings SET n = n + 100 WHERE position = %s"
+    waiting = "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
+    async with plant.running(query=f"{script}UPDATE readings SET n = n + :n", is_deployed=False):
+        with psycopg.connect(plant.server.url) as other:
+            other.execute("SET deadlock_timeout = '60s'")  # so that the node gives way
+            other.execute(update, [2])
+            plant.send([1])
+            await until(lambda: plant.execute(waiting))
+            await asyncio.to_thread(other.execute, update, [1])
+        await until(lambda: plant.received() or plant.failed)
+    assert (plant.rows(), plant.failed) == ([101, 101], [])
+
+
+@pytest.mark.parametrize(("conflicts", "failed"), [(2, []), (99, [1])])
+async def test_a_serialization_failure_is_repeated_a_few_times(plant, conflicts, failed):
+    plant.execute("DROP SEQUENCE IF EXISTS runs; CREATE SEQUENCE runs")
+    plant.execute(f"""CREATE OR REPLACE FUNCTION conflict() RETURNS trigger AS $$ BEGIN
+        IF nextval('runs') <= {conflicts} THEN RAISE serialization_failure; END IF; RETURN NEW;
+        END $$ LANGUAGE plpgsql;
+        CREATE CONSTRAINT TRIGGER at_commit AFTER INSERT ON readings INITIALLY DEFERRED
+        FOR EACH ROW EXECUTE FUNCTION conflict()""")
+    async with plant.running():
+        plant.send([1])
+        await until(lambda: plant.received() or plant.failed)
+    assert (plant.rows(), plant.failed) == ([] if failed else [1], failed)
+
+
 async def test_a_stored_sequence_is_still_one_transaction(plant):
     async with plant.running(transaction="sequence"):
         with plant.outage():
@@ -103,7 +167,7 @@ async def test_a_write_that_always_ends_its_connection_does_not_block_the_others
 @pytest.mark.parametrize(
     ("others", "options", "properties"),
     [
-        pytest.param([{"id": "c", "type": "catch"}], {}, {}, id="catch"),
+        pytest.param([{"id": "c", "type": "catch"}], {"on_outage": "fail"}, {}, id="option"),
         pytest.param([{"id": "o", "type": "outbox", "wires": [["store"]]}], {}, {}, id="outbox"),
         pytest.param(
             [{"id": "w", "type": "change", "vgd": {"wait": True}}],
@@ -126,10 +190,10 @@ async def test_a_message_fails_at_once_if_it_cannot_wait(plant, others, options,
             assert (plant.failed, waiting_messages()) == ([1], 0)
 
 
-async def test_an_answered_request_waits_despite_a_catch_node_for_other_nodes(plant):
+async def test_an_answered_request_waits(plant):
     response = HttpResponse(None, lambda *_: True)
     response.answer(202, [], b"")
-    async with plant.running({"id": "c", "type": "catch", "scope": ["out"]}):
+    async with plant.running():
         with plant.outage():
             plant.send([1], res=response)
             await until(waiting_messages)

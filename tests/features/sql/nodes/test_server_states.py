@@ -20,7 +20,6 @@ from vgd_kernel.toolkit.net.http import HttpResponse
 pytestmark = [pytest.mark.needs("postgresql"), pytest.mark.asyncio, pytest.mark.exhaustive]
 
 LOCK = "LOCK TABLE readings IN SHARE MODE"
-CATCH = {"id": "c", "type": "catch"}
 COUNTED = "INSERT INTO readings (n) SELECT :n FROM pg_sleep(0 * nextval('runs') + {})"
 """The sequence counts the attempts, since it has no rollback."""
 
@@ -203,10 +202,10 @@ async def test_a_write_fails_for_its_own_limits(plant, obstacles, state, fields)
         pytest.param(lambda it: it.server.locked(LOCK), "sql-time", id="lock"),
     ],
 )
-async def test_catch_nodes_and_requests_get_their_errors(plant, state, code):
+async def test_requests_and_nodes_that_ask_for_them_get_their_errors(plant, state, code):
     with state(plant):
-        for others, res in ([CATCH], None), ([], HttpResponse(None, lambda *_: True)):
-            async with plant.running(*others, timeout_s=0.6):
+        for on_outage, res in ("fail", None), ("wait", HttpResponse(None, lambda *_: True)):
+            async with plant.running(on_outage=on_outage, timeout_s=0.6):
                 plant.send([1], res=res)
                 await until(lambda: plant.failed or waiting_messages())
                 plant.failed.clear()

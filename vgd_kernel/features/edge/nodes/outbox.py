@@ -9,7 +9,8 @@ from typing import Any, ClassVar, Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.edge.model import EdgeFiles, Queue, Stored
+from vgd_kernel.features.edge.forwarder import OVERFLOW_BYTES, Forwarder
+from vgd_kernel.features.edge.model import Queue, Stored
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Timer, text_field
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import PlatformError, QueueFullError
@@ -17,19 +18,16 @@ from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.message import COPY_ID, copy_id
 from vgd_kernel.nodes.storage._files import located
-from vgd_kernel.nodes.storage._threaded_file import ThreadedFile
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.toolkit.distribution.wires import WIRE_OUT, Wires
 from vgd_kernel.toolkit.js.values import truthy
 from vgd_kernel.toolkit.runtime.buffering import Release, derived_id
-from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.runtime.receipts import Receipt, Route, route_behind
 from vgd_kernel.toolkit.security.guard import Reach
 
 MAX_UNWRITTEN = 2000
 """The flow's sources pause when more messages than this are waiting to be written."""
 
-BATCH = 100
 REMOVE_EVERY_S = 0.25
 """Delivered messages count as waiting, and a crash resends them, until they leave the file."""
 MAX_PAUSE_S = 60.0
@@ -49,6 +47,9 @@ class Outbox(Node):
     wire to another worker has its own log, and counts as delivery). It needs no wire back. A failed
     delivery is retried after 1 s, backing off to once a minute; later messages wait, for weeks if
     necessary, and survive restarts.
+
+    **When it is full**, it holds back its sources, so that a broker keeps their messages. It takes
+    another 64 MiB from those that cannot wait, and then rejects messages with an error.
 
     **Input**: any message. `msg.reset` empties the outbox.
 
@@ -80,6 +81,7 @@ class Outbox(Node):
             "when_full": hint(
                 half=True,
                 labels={
+                    "wait": "Hold back the sources",
                     "drop": "Drop the oldest messages",
                     "refuse": "Reject new messages (error)",
                 },
@@ -94,7 +96,7 @@ class Outbox(Node):
     defers_done: ClassVar[bool] = True
 
     size_mib: float = Field(default=256, gt=0, le=1 << 20, title="Size (MiB)")
-    when_full: Literal["drop", "refuse"] = Field(default="drop", title="When full")
+    when_full: Literal["wait", "drop", "refuse"] = Field(default="wait", title="When full")
     at_once: int = Field(
         default=1,
         ge=1,
@@ -124,63 +126,71 @@ class Outbox(Node):
         return Reach(write=[self.file] if self.file else [])
 
     def start(self, ctx: Context) -> Receive:
-        writer = OutboxWriter(
-            ctx, self.file, int(self.size_mib * 2**20), drops=self.when_full == "drop"
-        )
-        forwarder = OutboxForwarder(
-            ctx, writer, at_once=self.at_once, attempts=self.attempts, timeout_s=self.timeout_s
-        )
-
-        def receive(msg: Any) -> None:
-            if isinstance(msg, Receipt):
-                forwarder.on_receipt(msg)
-            else:
-                writer.receive(msg)
-
-        return receive
+        return OutboxForwarder(ctx, self).receive
 
 
-class OutboxWriter:
-    """Writes an outbox's messages. Those that arrive during a write share the next commit.
+@dataclass(slots=True)
+class _Delivery:
+    """A message in flight. ``open`` maps its ``_msgid`` to the nodes yet to confirm it."""
 
-    Attributes:
-        file: The queue.
-        changed: Set when the queue has changed.
-        resets: The number of times it was emptied.
-        count: The last known queue length.
-        dropped: Messages dropped to make room since the queue was last empty.
+    item: Stored
+    attempts: int = 0
+    open: dict[str, set[str]] = field(default_factory=dict)
+    error: str = ""
+    is_waiting: bool = False
+    is_hopeless: bool = False
+    is_delivered: bool = False
+
+
+class OutboxForwarder(Forwarder):
+    """Stores an outbox's messages, sends them, waits for receipts, and retries on failure.
+
+    Messages that arrive during a write share the next commit.
     """
 
-    def __init__(self, ctx: Context, path: str, size_bytes: int, *, drops: bool) -> None:
-        """When full, ``drops`` discards the oldest messages instead of rejecting new ones."""
-        self._ctx = platform(ctx)
-        self._files = ctx.service(EdgeFiles)  # type: ignore[type-abstract]  # a protocol
-        self._size_bytes, self._drops = size_bytes, drops
-        place = located(ctx, "append")(path)
-        self.file = ThreadedFile(
-            ctx, partial(self._files.open_queue, self._ctx.run_name, ctx.id, place)
-        )
-        self.changed = asyncio.Event()
-        self.resets = self.count = self.dropped = 0
+    def __init__(self, ctx: Context, node: Outbox) -> None:
+        self._size_bytes = int(node.size_mib * 2**20)
+        waits = node.when_full == "wait"
+        path = located(ctx, "append")(node.file)
+        super().__init__(ctx, self._size_bytes if waits else math.inf, path, node.at_once)
+        self._limit_bytes = self._size_bytes + (OVERFLOW_BYTES if waits else 0)
+        self._drops = node.when_full == "drop"
+        self._at_once, self._attempts, self._timeout_s = node.at_once, node.attempts, node.timeout_s
         self._unwritten: list[tuple[Message, float, bytes | None]] = []
         self._holds: list[Release | None] = []
-        self._is_writing = False
+        self._is_writing = self._was_reset = False
         self._release: Callable[[], None] | None = None
+        self._dropped = 0  # since the queue was last empty
+        self._in_flight: dict[str, _Delivery] = {}
+        self._route = Route({}, frozenset())
+        self._problem = ""
+        self._shown: tuple[object, ...] = ()
+        self._busy_since_s = self._oldest_s = math.inf
         self._busy: Timer | None = None
         self._stay_busy()
         ctx.on_close(self._write)
+        ctx.on_close(self._remove_finished)
+        ctx.spawn(self._forward(), source=True)
 
     def _stay_busy(self) -> None:
-        """Keep the run busy with a timer until `allow_idle` is called."""
-        self.allow_idle()
+        """Keep the run busy with a timer until `_allow_idle` is called."""
+        self._allow_idle()
         self._busy = self._ctx.after(3600, self._stay_busy)
 
-    def allow_idle(self) -> None:
+    def _allow_idle(self) -> None:
         """Let the run be idle: nothing is left to send."""
         if self._busy is not None:
             self._busy.cancel()
 
-    def receive(self, msg: Message) -> None:
+    def receive(self, msg: Any) -> None:
+        if isinstance(msg, Receipt):
+            self._on_receipt(msg)
+        else:
+            self._store(msg)
+
+    # storing
+
+    def _store(self, msg: Message) -> None:
         """Queue a message for writing. It is done once it is on disk."""
         data = None
         if not truthy(msg.get("reset")):
@@ -207,12 +217,12 @@ class OutboxWriter:
         errors: list[Exception | None] = []
         try:
             if batch:
-                errors, dropped = await self.file.do(partial(self._put, batch))
+                errors, dropped = await self._use(partial(self._put, batch))
                 self._count_dropped(dropped)
         except PlatformError as error:
             errors = [error] * len(batch)
         for (msg, _, data), problem in zip(batch, errors, strict=True):
-            self.resets += data is None
+            self._was_reset |= data is None
             if problem is None:
                 self._ctx.done(msg)
             else:
@@ -221,7 +231,7 @@ class OutboxWriter:
             release()
         if batch:
             self._stay_busy()
-        self.changed.set()
+        self._changed.set()
         self._is_writing = bool(self._unwritten)
         if self._is_writing:
             self._ctx.spawn(self._write())
@@ -238,7 +248,7 @@ class OutboxWriter:
             if data is None:
                 queue.trim(0)
                 items, size_bytes = [], 0
-            elif self._drops or size_bytes + len(data) <= self._size_bytes:
+            elif self._drops or size_bytes + len(data) <= self._limit_bytes:
                 items.append((time_s, data))
                 size_bytes += len(data)
             else:
@@ -248,65 +258,28 @@ class OutboxWriter:
                 )
         queue.put(items)
         dropped = queue.trim(self._size_bytes) if self._drops else 0
-        self.count = queue.count
         return errors, dropped
 
     def _count_dropped(self, dropped: int) -> None:
         if not dropped:
             return
-        if not self.dropped:
+        if not self._dropped:
             self._ctx.log(
                 "The outbox is full and is dropping its oldest messages. Restore the receiver, or "
                 "increase the outbox size.",
                 level="warn",
             )
-        self.dropped += dropped
+        self._dropped += dropped
         self._ctx.count({"dropped": dropped})
 
-
-@dataclass(slots=True)
-class _Delivery:
-    """A message in flight. ``open`` maps its ``_msgid`` to the nodes yet to confirm it."""
-
-    item: Stored
-    attempts: int = 0
-    open: dict[str, set[str]] = field(default_factory=dict)
-    error: str = ""
-    is_waiting: bool = False
-    is_hopeless: bool = False
-    is_delivered: bool = False
-
-
-class OutboxForwarder:
-    """Sends an outbox's messages, waits for receipts, and retries on failure.
-
-    Delivered messages are removed in batches, so a crash repeats up to `BATCH` of them.
-    """
-
-    def __init__(
-        self, ctx: Context, writer: OutboxWriter, *, at_once: int, attempts: int, timeout_s: float
-    ) -> None:
-        self._ctx = platform(ctx)
-        self._files = ctx.service(EdgeFiles)  # type: ignore[type-abstract]  # a protocol
-        self._writer = writer
-        self._at_once, self._attempts, self._timeout_s = at_once, attempts, timeout_s
-        self._in_flight: dict[str, _Delivery] = {}
-        self._finished: list[int] = []
-        self._route = Route({}, frozenset())
-        self._resets = self._damaged = self._counted = 0
-        self._problem = ""
-        self._shown: tuple[object, ...] = ()
-        self._busy_since_s = self._oldest_s = math.inf
-        self._queue: Queue | None = None
-        ctx.on_close(self._remove_finished)
-        ctx.spawn(self._run(), source=True)
+    # delivering
 
     def _count_stall(self) -> None:
         if self._ctx.now() - self._busy_since_s >= STALLED_S:
             self._ctx.count({"stalled_seconds": 1})
         self._show(self._problem)
 
-    def on_receipt(self, receipt: Receipt) -> None:
+    def _on_receipt(self, receipt: Receipt) -> None:
         """Record a downstream node's success or failure with a message."""
         msgid = str(receipt.msg.get("_msgid"))
         delivery = self._in_flight.get(msgid)
@@ -327,7 +300,7 @@ class OutboxForwarder:
             delivery.is_hopeless = status in PERMANENT_FAILURES
             receipt.is_kept = True  # the outbox retries it, or reports its own error
         delivery.is_waiting = False
-        self._writer.changed.set()
+        self._changed.set()
 
     def _is_late(self, mark: Mapping[str, Any], delivery: _Delivery) -> bool:
         """Return whether a receipt is for an earlier message that had the same id."""
@@ -340,64 +313,51 @@ class OutboxForwarder:
         status = source.get("statusCode") if isinstance(source, Mapping) else 0
         return status if isinstance(status, int) else 0
 
-    async def _run(self) -> None:
-        writer = self._writer
-        while True:
-            writer.changed.clear()
-            self._resets = writer.resets
-            try:
-                await self._remove_finished()
-                items = await writer.file.do(self._read)
-            except PlatformError as error:
-                if self._problem != str(error):
-                    self._ctx.error(error)
-                self._show(str(error))
-                await self._wait(5.0)
-                continue
-            if damaged := self._damaged - self._counted:
-                self._counted += damaged
-                self._ctx.count({"dropped": damaged})
-                self._ctx.error(f"{damaged:,} messages in the outbox are corrupt. Check the disk.")
-            if not items:
-                writer.dropped = 0
-            self._show("")
-            if not items and not writer.changed.is_set():
-                writer.allow_idle()
-                await writer.changed.wait()
-            if items:
-                await self._deliver_batch(items)
+    async def _recover(self, error: Exception) -> None:
+        if self._problem != str(error):
+            self._ctx.error(error)
+        self._show(str(error))
+        self._was_reset = False
+        await self._wait(5.0)
 
-    async def _deliver_batch(self, items: list[Stored]) -> None:
+    def _on_drained(self) -> None:
+        self._dropped, self._oldest_s = 0, math.inf
+        self._show("")
+        if not self._count:
+            self._allow_idle()
+
+    async def _read(self) -> list[Stored]:
+        self._was_reset = False
+        self._changed.clear()
+        return await super()._read()
+
+    async def _deliver(self, items: list[Stored]) -> None:
         """Deliver until one fails, or until it is time to remove the finished ones."""
+        self._oldest_s = items[0].time_s
+        self._show("")
         timer, end_s = self._ctx.every(1.0, self._count_stall), self._ctx.now() + REMOVE_EVERY_S
         try:
             for first in range(0, len(items), self._at_once):
                 group = [_Delivery(item) for item in items[first : first + self._at_once]]
-                if not await self._deliver(group) or self._ctx.now() >= end_s:
+                if not await self._deliver_group(group) or self._ctx.now() >= end_s:
                     break
         finally:
             timer.cancel()
 
-    def _read(self, queue: Queue) -> list[Stored]:
-        items = queue.first(max(BATCH, self._at_once))
-        self._writer.count, self._damaged = queue.count, queue.damaged
-        self._queue, self._oldest_s = queue, items[0].time_s if items else math.inf
-        return items
-
     async def _remove_finished(self) -> None:
-        numbers, self._finished = self._finished, []
-        if numbers:
-            if any(it and it.spec.type == WIRE_OUT for it in self._route.nodes.values()):
-                is_safe = asyncio.Event()  # the log of a wire takes over from this one
-                self._ctx.service(Wires).when_safe(is_safe.set)  # type: ignore[type-abstract]
-                await is_safe.wait()
-            await self._writer.file.do(lambda queue: queue.remove(numbers))
+        if self._finished and any(
+            it and it.spec.type == WIRE_OUT for it in self._route.nodes.values()
+        ):
+            is_safe = asyncio.Event()  # the log of a wire takes over from this one
+            self._ctx.service(Wires).when_safe(is_safe.set)  # type: ignore[type-abstract]
+            await is_safe.wait()
+        await super()._remove_finished()
 
-    async def _deliver(self, group: list[_Delivery]) -> bool:
+    async def _deliver_group(self, group: list[_Delivery]) -> bool:
         """Retry until all are delivered or abandoned. Return whether one attempt sufficed."""
         failures, timeout_s = 0, self._timeout_s
         self._busy_since_s = self._ctx.now()
-        while group and self._writer.resets == self._resets:
+        while group and not self._was_reset:
             self._find_route()
             if self._route.ends:
                 for delivery in group:
@@ -468,7 +428,7 @@ class OutboxForwarder:
 
     async def _wait(self, delay_s: float, is_over: Callable[[], bool] = lambda: False) -> None:
         """Wait for a timeout, a condition or a reset, and keep the status up to date."""
-        changed, is_due = self._writer.changed, asyncio.Event()
+        changed, is_due = self._changed, asyncio.Event()
 
         def ring() -> None:
             is_due.set()
@@ -476,7 +436,7 @@ class OutboxForwarder:
 
         timer = self._ctx.after(delay_s, ring)
         try:
-            while not (is_due.is_set() or is_over() or self._writer.resets != self._resets):
+            while not (is_due.is_set() or is_over() or self._was_reset):
                 changed.clear()
                 await changed.wait()
                 if not is_over():
@@ -490,7 +450,7 @@ class OutboxForwarder:
             is_late = self._ctx.time() - self._oldest_s >= STALLED_S
             cause = problem or "the receiver is slow or unreachable"
             self._queue.problem = cause if is_late else ""
-        count, dropped = self._writer.count - len(self._finished), self._writer.dropped
+        count, dropped = max(0, self._count - len(self._finished)), self._dropped
         if (count, dropped, problem) == self._shown:
             return
         self._shown = (count, dropped, problem)

@@ -87,8 +87,8 @@ groups:
             A write of {{ $labels.flow }} waits for {{ $labels.obstacle }}, and does not wait on
             disk, because the flow expects its result or error.
           runbook: >-
-            `vgd ps` names the node and what blocks it. If a catch node covers that node, limit the
-            catch node's scope to other nodes, or put an outbox node before the writing node.
+            `vgd ps` names the node and what blocks it. End the transaction that holds the lock, or
+            resume the pooler. If the node has on_outage="fail", set it to "wait".
 
       - alert: VgdFlowQueueFull
         expr: max by (flow) (vgd_flow_queued / vgd_flow_queue_limit) > 0.8
@@ -122,8 +122,8 @@ groups:
         annotations:
           summary: "{{ $value }} messages of {{ $labels.flow }} are queued on a worker's disk."
           runbook: >-
-            `vgd ps` shows the reason. They are safe as long as that disk is. When the log of a wire
-            is full, the flow's sources have to wait; a full outbox drops or rejects messages.
+            `vgd ps` shows the reason. They are safe as long as that disk is. When an outbox or the
+            log of a wire is full, the flow's sources have to wait.
 
       # Only the buckets around the threshold decide, and the others are most of all series.
       # The value is interpolated between them, so the summary names only the lower bound.

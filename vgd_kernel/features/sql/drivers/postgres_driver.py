@@ -8,11 +8,13 @@ import contextlib
 import time
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
+from itertools import takewhile
 from typing import Any
 
 import psycopg
 import sqlalchemy
 from psycopg.conninfo import make_conninfo
+from psycopg.sql import quote
 
 from vgd_kernel.features.sql.drivers.driver import PipeliningDriver, Rows
 from vgd_kernel.features.sql.drivers.postgres_parameters import adapt_durations
@@ -38,6 +40,7 @@ from vgd_kernel.features.sql.drivers.postgres_steps import (
 )
 from vgd_kernel.features.sql.drivers.remote import ServerDriver
 from vgd_kernel.features.sql.drivers.results import Fetched
+from vgd_kernel.features.sql.drivers.server_states import is_conflict
 from vgd_kernel.features.sql.model import SqlError
 from vgd_kernel.features.sql.statements.effects import LASTING
 from vgd_kernel.features.sql.statements.splitting import Script, Statement
@@ -50,6 +53,7 @@ TRUSTED_IDLE_S = 20.0
 _IDLE = psycopg.pq.TransactionStatus.IDLE
 _ROWS_AT_ONCE = 1000  # libpq holds a result for each
 _PREPARE_AFTER = 5  # psycopg's default
+_STORED_IDS = "SELECT id FROM vgd_message_ids WHERE id IN ({ids})"
 _POOLED_TABLES = (
     "(A transaction pooler does not keep the setup's temporary tables. Create them in the node's "
     "SQL with ON COMMIT DROP, or use a direct or session-pooled connection.)"
@@ -66,6 +70,7 @@ class PostgresDriver(ServerDriver, PipeliningDriver):
     _local: LocalSettings | None = None  # only behind a pooler
     _unchecked_names: Iterable[str] = ()  # see `schema_version`
     _pipeline_decoding: tuple[Any, str] | None = None
+    _expects_repeats = False
 
     def run_each(
         self, script: Script, messages: Sequence[Bound], ids: Sequence[str]
@@ -80,26 +85,60 @@ class PostgresDriver(ServerDriver, PipeliningDriver):
             return []
         try:
             steps = self._prepared(script)
-            if steps is None or not (transactions := list(steps.transactions(messages, ids))):
+            if steps is None or self._raw.closed:
                 return []
-            if self._raw.closed:  # while the catalog was read; psycopg ignores a failed rollback
-                return []
-            if self._connection and self._has_ended(self._connection):
-                return []
-            if self._is_late():  # a pooler has held it, and its caller may have given up
-                return []
-            self._may_have_committed = True
-            progress = transact(
-                self._raw,
-                transactions,
-                shares_flush=steps.catalog.shares_flush,
-                read_only=self._database.read_only,
-            )
-            return self._outcomes(steps, progress, len(transactions))
+            if ids and self._expects_repeats:
+                return self._run_new(steps, messages, ids)
+            return self._run_pipeline(steps, messages, ids)
         finally:
             self._may_have_committed = False
             self._used_s = time.monotonic()
             self._set_aside()
+
+    def _run_pipeline(
+        self, steps: Steps, messages: Sequence[Bound], ids: Sequence[str]
+    ) -> list[Fetched | Exception]:
+        if not (transactions := list(steps.transactions(messages, ids))):
+            return []
+        if self._raw.closed:  # while the catalog was read; psycopg ignores a failed rollback
+            return []
+        if self._connection and self._has_ended(self._connection):
+            return []
+        if self._is_late():  # a pooler has held it, and its caller may have given up
+            return []
+        self._may_have_committed = True
+        progress = transact(
+            self._raw,
+            transactions,
+            shares_flush=steps.catalog.shares_flush,
+            read_only=self._database.read_only,
+        )
+        return self._outcomes(steps, progress, len(transactions))
+
+    def _run_new(
+        self, steps: Steps, messages: Sequence[Bound], ids: Sequence[str]
+    ) -> list[Fetched | Exception]:
+        """Leave out the messages that are stored already, since each would end the pipeline."""
+        try:
+            with self._cursor() as cursor, self._transaction():
+                query = _STORED_IDS.format(ids=", ".join(map(quote, ids)))
+                stored = [id for (id,) in cursor.execute(query, prepare=False).fetchall()]
+        except psycopg.Error:
+            return []  # the ordinary path reports it
+        known: dict[str, Fetched | Exception] = {id: Fetched(is_repeat=True) for id in stored}
+        new: dict[str, Bound] = {}
+        for id, message in zip(ids, messages, strict=True):
+            if id not in known:
+                new.setdefault(id, message)
+        self._expects_repeats = len(new) < len(ids)
+        written = self._run_pipeline(steps, list(new.values()), list(new))
+        known.update(zip(new, written, strict=False))
+        outcomes = []
+        for id in takewhile(known.__contains__, ids):
+            outcomes.append(known[id])
+            if isinstance(known[id], Fetched):
+                known[id] = Fetched(is_repeat=True)
+        return outcomes
 
     def schema_version(self, names: Iterable[str]) -> object:
         """See `Driver`. Without prepared statements, a script needs it only for some values."""
@@ -291,11 +330,15 @@ class PostgresDriver(ServerDriver, PipeliningDriver):
             # if the whole group's time has run out, this message has not had its own
             return outcomes if outcomes and self._is_late() else [*outcomes, error]
         if not progress.has_run:
-            if not isinstance(error, psycopg.errors.UniqueViolation):  # that is a repeated ID
+            if isinstance(error, psycopg.errors.UniqueViolation):  # that is a repeated ID
+                self._expects_repeats = True
+            else:
                 self._steps = None
             return outcomes
         if self._raw.closed:
             return [*outcomes, self._lost(error, is_uncommitted=True)]
+        if is_conflict(error, "postgresql"):
+            return outcomes  # its message runs again
         if self._database.table and isinstance(error, psycopg.DataError):
             return outcomes  # COPY names the column of a bad value; no sequence was used so far
         if isinstance(error, psycopg.ProgrammingError):

@@ -40,6 +40,9 @@ MYSQL_LOCK_WAIT_S = 50
 
 _MYSQL_LOCK_TIMEOUT = 1205
 
+_CONFLICTS = ("40001", "40P01", 1213)
+"""A serialization failure or a deadlock, after which the whole transaction is rolled back."""
+
 _PROTOCOL_VIOLATION = "08P01"
 _NEVER_FORWARDED = ("query_wait_timeout", "server login has been failing", "pgbouncer cannot conn")
 
@@ -61,6 +64,11 @@ def exhausted_resource(error: Any, dialect: str, query: Query) -> ServerState | 
         is_innodb = any(f"'{name}'" in error.args[1] for (name,) in query(_INNODB_TABLES))
         return "disk full" if is_innodb else None
     return _MYSQL_STATES.get(code)
+
+
+def is_conflict(error: Any, dialect: str) -> bool:
+    """Return whether a transaction has given way to another one, and may succeed if repeated."""
+    return _code_of(error, dialect) in _CONFLICTS
 
 
 def is_default_lock_timeout(error: Any, dialect: str, query: Query, waited_s: float) -> bool:

@@ -13,6 +13,7 @@ from typing import Any, TypeVar
 from vgd_kernel.features.sql.drivers.driver import Driver, PipeliningDriver, Rows, SharingDriver
 from vgd_kernel.features.sql.drivers.functions import Fetch, ModelFunctions
 from vgd_kernel.features.sql.drivers.results import Fetched
+from vgd_kernel.features.sql.drivers.server_states import is_conflict
 from vgd_kernel.features.sql.drivers.waits import Waits
 from vgd_kernel.features.sql.model import (
     GROUP_EXTRA_S,
@@ -40,6 +41,7 @@ from vgd_kernel.features.sql.writing.replacing import Replacement
 from vgd_kernel.features.sql.writing.schemas import with_schema
 from vgd_kernel.features.sql.writing.upsert import Upsert
 from vgd_kernel.model.errors import VgdError
+from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.toolkit.python.libraries import import_failure
 
 ResultT = TypeVar("ResultT")
@@ -51,6 +53,9 @@ SHARED_S = 0.1
 
 BULK_ROWS = 16
 """From this many rows on, the driver tries a bulk write."""
+
+MAX_CONFLICTS = 10
+"""A transaction fails at this many deadlocks or serialization failures, after about 3 s."""
 
 MAX_CATALOG_ROWS = 100_000
 MAX_TABLES = 500
@@ -311,7 +316,7 @@ class Session:
         self.deadline_s = time.monotonic() + self.database.timeout_s
         self.waits.start_call()
         try:
-            return self._retry_create_race(work)
+            return self._retry_races(work)
         except MemoryError:
             raise
         except Exception as error:  # noqa: BLE001 - each library has its own exceptions
@@ -330,21 +335,31 @@ class Session:
             explained = too_slow(self.database.timeout_s).caused_by(explained.state)
         return self.waits.classified(explained, cause)
 
-    def _retry_create_race(self, work: Callable[[], ResultT]) -> ResultT:
-        """Repeat the work if it was rolled back because another node creates the same table."""
+    def _retry_races(self, work: Callable[[], ResultT]) -> ResultT:
+        """Repeat the work if it was rolled back in favor of another transaction.
+
+        That one may have created the same table, or won a deadlock.
+        """
         earlier: set[str] = set()
+        conflicts = 0
         while True:
             try:
                 if not self._is_open:
                     self._open()
                 return work()
             except Exception as error:
-                text = str(getattr(error, "orig", error))
-                is_race = _RACE.search(text) or (_LATE_RACE.match(text) and text not in earlier)
+                cause = getattr(error, "orig", error)
+                text = str(cause)
+                is_race = bool(
+                    _RACE.search(text) or (_LATE_RACE.match(text) and text not in earlier)
+                )
+                if is_conflict(cause, self.database.dialect):
+                    conflicts += 1
+                    is_race = conflicts < MAX_CONFLICTS and self._driver.can_repeat()
                 if self._is_late() or not is_race:
                     raise
                 earlier.add(text)
-            time.sleep(0.05)
+            time.sleep(backoff_s(conflicts, 0.05, 0.4))
 
     def _open(self) -> None:
         database, driver = self.database, self._driver

@@ -87,6 +87,12 @@ FORM: Form = {
         description="Skips messages whose ID has already been written.",
         section="Transactions",
     ),
+    "on_outage": hint(
+        description="What a deployment's writes do while the server takes none.",
+        labels={"wait": "Wait on disk", "fail": "Fail, so that a catch node gets them"},
+        when={"engine": ["server"]},
+        section="Transactions",
+    ),
     "batch_size": hint(when={"transaction": ["batch"]}, section="Transactions", half=True),
     "wait_s": hint(when={"transaction": ["batch", "sequence"]}, section="Transactions", half=True),
     "max_rows": hint(section="Limits", half=True),

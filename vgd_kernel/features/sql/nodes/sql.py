@@ -142,8 +142,10 @@ class Sql(NodeWithCredentials):
     deployment is degraded until a message succeeds. A server is first contacted by a message.
 
     **While a server is down**, read-only, full or locked, a deployment keeps writes on disk, and
-    delivers them in order afterward. They fail instead if a *catch* node covers this node, or a
-    caller waits for them. A column with `DEFAULT now()` gets the time of the delayed write.
+    delivers them in order afterward. *Catch* gets only the errors that waiting cannot cure, such as
+    a bad row, unless **During an outage** says to fail. A write whose caller waits for it fails
+    too. A column with `DEFAULT now()` gets the time of the delayed write. A transaction that loses
+    a deadlock or cannot be serialized is tried up to ten times, in any run.
 
     **Read-only** is enforced by SQLite, DuckDB, PostgreSQL, MySQL and Oracle; on other servers use
     a read-only account. It skips the setup, unless the database is in memory.
@@ -242,6 +244,7 @@ class Sql(NodeWithCredentials):
     )
     if_deleted: IfDeleted = Field(default="keep", title="Rows deleted in the source")
     allow_mass_deletion: bool = Field(default=False, title="Allow mass deletion")
+    on_outage: Literal["wait", "fail"] = Field(default="wait", title="During an outage")
 
     @property
     def matches_ids(self) -> bool:  # type: ignore[override]  # it depends on a field

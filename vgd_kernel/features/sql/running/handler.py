@@ -144,6 +144,7 @@ class Handler:
             connection=self._connection,
             sql=self._sql,
             is_exactly_once=self._node.exactly_once,
+            waits_in_outages=self._node.on_outage == "wait",
             run_each=self._run_each,
             transact=self._transact,
             finish=self.finish,

@@ -3,9 +3,9 @@
 They cannot simply wait in memory: that holds back their sources, and a broker then drops messages.
 
 While the outbox is empty, writes go straight to the server. One that fails by the server's fault is
-stored, if nothing in the flow expects its error. So is one that is blocked, but that keeps running,
-and is sent again only if it has ended uncommitted. Later writes are stored behind it, until a
-background task has delivered them all. Only then does the node send their results or errors.
+stored, unless a caller or a batch expects its error. So is one that is blocked, but that keeps
+running, and is sent again only if it has ended uncommitted. Later writes are stored behind it,
+until a background task has delivered them all. Only then does the node send results or errors.
 
 A transaction is one item of the outbox, so that it is always read whole. An empty item follows for
 each of its further messages, so that the length of the outbox is the number of messages.
@@ -19,7 +19,8 @@ from functools import cached_property, partial
 from itertools import accumulate, chain, takewhile
 from typing import cast
 
-from vgd_kernel.features.edge.model import EdgeFiles, Queue, Stored
+from vgd_kernel.features.edge.forwarder import MAX_GROUP, OVERFLOW_BYTES, Forwarder
+from vgd_kernel.features.edge.model import Queue, Stored
 from vgd_kernel.features.sql.model import (
     Arguments,
     Connection,
@@ -35,17 +36,12 @@ from vgd_kernel.features.sql.statements.splitting import parse_script
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.context import Timer
 from vgd_kernel.model.errors import FlowError, MessageError, PlatformError
-from vgd_kernel.nodes.storage._threaded_file import ThreadedFile
 from vgd_kernel.system.tasks import wait_for_event
 from vgd_kernel.toolkit.runtime.circuits import CircuitOpenError
-from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.telemetry.faults import LOCK, SERVER, WAITS_FOR
 
 MAX_BYTES = 256 << 20
 """The default size of the *outbox* node. When it is reached, the sources are held back."""
-
-GROUP = 1000
-"""Stored messages that are read together. A crash repeats this many at most."""
 
 RETRY_S = 1.0
 
@@ -77,9 +73,9 @@ _CAUSES: dict[ServerState | None, str] = {
 }
 """The states in which connecting proves nothing, so that only a write can show their end."""
 
-_CAUGHT = (
-    "The writes stay in memory because a catch node expects their errors. To let them wait on "
-    "disk, limit the catch node's scope to other nodes, or put an outbox node before this node."
+_FAILS_IN_OUTAGES = (
+    'The writes stay in memory because the node has on_outage="fail". To let them wait on disk, '
+    'set "During an outage" to "Wait on disk".'
 )
 
 _IN_DOUBT = (
@@ -96,6 +92,7 @@ class Writer:
 
     Attributes:
         connection: The one on which it writes.
+        waits_in_outages: False if an outage fails the writes instead.
         run_each: Runs a transaction per message, for one or more of the first messages.
         transact: Runs one transaction for all messages, or raises its error.
         finish: Returns the message to send for an outcome, or raises its error.
@@ -106,23 +103,21 @@ class Writer:
     connection: Connection
     sql: str
     is_exactly_once: bool
+    waits_in_outages: bool
     run_each: Callable[[Sequence[Message]], Awaitable[Sequence[Outcome]]]
     transact: Callable[[Sequence[Message]], Awaitable[Sequence[Result]]]
     finish: Callable[[Message, Outcome], Message | None]
     connect: Callable[[Database], Connection]
 
 
-class WriteOutbox:
+class WriteOutbox(Forwarder):
     """Wraps a `Writer`. The outcome of a message that it has stored is None."""
 
     def __init__(self, ctx: Context, writer: Writer) -> None:
-        self._ctx, self._writer = platform(ctx), writer
-        self._files = ctx.service(EdgeFiles)  # type: ignore[type-abstract]  # a protocol
-        self._file = ThreadedFile(ctx, self._open)
-        self._queue: Queue | None = None
+        super().__init__(ctx, MAX_BYTES)
+        self._writer = writer
         self._in_order = asyncio.Lock()
         self._is_loaded = asyncio.Event()
-        self._has_grown = asyncio.Event()
         self._is_drained = asyncio.Event()
         self._problem = ""
         self._state: ServerState | None = None
@@ -134,21 +129,16 @@ class WriteOutbox:
         self._in_doubt = range(0)  # the messages of an earlier run's blocked write
         self._attempts = 0  # of the oldest stored transaction
         self._delivery: asyncio.Future[Exception | None] | None = None
-        self._delivered: list[int] = []
         self._handover: Timer | None = None
         self._are_outcomes_safe = asyncio.Event()
         ctx.on_close(self._close)
-        ctx.spawn(self._forward(), source=True)
+        ctx.spawn(self._start(), source=True)
 
     def _open(self) -> Queue:
-        self._queue = self._files.open_queue(self._ctx.run_name, self._ctx.id)
-        self._note = DoubtNote(self._queue.folder)
-        self._in_doubt = self._note.numbers if self._queue.count else range(0)
-        return self._queue
-
-    @property
-    def _count(self) -> int:
-        return 0 if self._queue is None else self._queue.count
+        queue = super()._open()
+        self._note = DoubtNote(queue.folder)
+        self._in_doubt = self._note.numbers if queue.count else range(0)
+        return queue
 
     @cached_property
     def _may_store(self) -> bool:
@@ -233,7 +223,7 @@ class WriteOutbox:
             cause = ""
             if call and wait and call.waited_s >= REPORT_S:
                 waits = WAITS_FOR.format(LOCK if wait.state == "locked" else SERVER)
-                remedy = _CAUGHT if ctx.is_error_caught else ""
+                remedy = "" if self._writer.waits_in_outages else _FAILS_IN_OUTAGES
                 sentences = waits, _CAUSES.get(wait.state), str(_error_of(wait)), remedy
                 cause = " ".join(filter(None, sentences))
                 if remedy and wait.state != logged_state:
@@ -244,7 +234,7 @@ class WriteOutbox:
 
     async def _has_backlog(self) -> bool:
         await self._is_loaded.wait()
-        if 0 < self._count <= GROUP and not (self._problem or self._blocked):
+        if 0 < self._count <= MAX_GROUP and not (self._problem or self._blocked):
             await wait_for_event(self._is_drained, CATCH_UP_S)
         return self._count > 0
 
@@ -257,7 +247,8 @@ class WriteOutbox:
 
     def _pack(self, msgs: Sequence[Message]) -> list[bytes]:
         """Return the items for a transaction, or none if it cannot wait."""
-        if not self._may_store or any(map(self._ctx.is_outcome_awaited, msgs)):
+        may_wait = self._may_store and self._writer.waits_in_outages
+        if not may_wait or any(map(self._ctx.is_outcome_awaited, msgs)):
             return []
         copies = [{key: value for key, value in msg.items() if key != "res"} for msg in msgs]
         try:
@@ -292,7 +283,7 @@ class WriteOutbox:
             return True
 
         try:
-            is_stored = await self._file.do(put)
+            is_stored = await self._use(put)
         except PlatformError as error:
             self._ctx.log(str(error), level="warn")
             return False
@@ -323,16 +314,16 @@ class WriteOutbox:
         time_s = self._ctx.time()
 
         def put(queue: Queue) -> None:
-            if queue.size_bytes >= MAX_BYTES:
+            if queue.size_bytes >= MAX_BYTES + OVERFLOW_BYTES:
                 raise PlatformError("Its outbox is full. Restore the database.")
             queue.put([(time_s, item) for item in items])
 
-        await self._file.do(put)
+        await self._use(put)
         self._note_growth()
 
     def _note_growth(self) -> None:
         """Wake the delivery, and renew a checkpoint that has the same messages as pending."""
-        self._has_grown.set()
+        self._changed.set()
         deliveries = self._ctx.deliveries
         if deliveries and deliveries.has_stored_work and deliveries.checkpoint:
             if self._handover is not None:
@@ -341,43 +332,41 @@ class WriteOutbox:
 
     # stored writes
 
-    async def _forward(self) -> None:
-        """Deliver what an earlier run has left, and then each new backlog."""
+    async def _start(self) -> None:
+        """Forward the queue once there is one; most nodes never need it."""
         if not await asyncio.to_thread(self._files.has_queue, self._ctx.run_name, self._ctx.id):
             self._is_loaded.set()
-            await self._has_grown.wait()
-        while True:
-            self._has_grown.clear()
-            self._is_drained.clear()
-            try:
-                await self._drain()
-            except Exception as error:  # noqa: BLE001 - shown as the node's fault
-                self._is_loaded.set()  # an outbox that cannot be opened must not stop new writes
-                self._show(error)
-                await asyncio.sleep(RETRY_S)
-            else:
-                self._is_drained.set()
-                await self._has_grown.wait()
+            await self._changed.wait()
+        await self._forward()
 
-    async def _drain(self) -> None:
-        await self._remove_delivered()
+    async def _prepare(self) -> None:
+        self._is_drained.clear()
+        await self._remove_finished()
         self._is_loaded.set()
-        if not (self._count or self._problem):
-            return
-        if self._needs_probe and not self._blocked:
+        if (self._count or self._problem) and self._needs_probe and not self._blocked:
             await self._probe()
-        while items := await self._read():
-            if not self._blocked:
-                await self._wait_for_room()
-            self._delivery = asyncio.ensure_future(self._deliver(items))
-            obstacle = await asyncio.shield(self._delivery)  # a stop must learn what was committed
-            await wait_for_event(self._are_outcomes_safe, CHECKPOINT_S)
-            await self._remove_delivered()
-            if obstacle is not None:
-                raise obstacle
-            if not self._blocked:
-                self._show(None)
-        self._show(None)
+
+    async def _deliver(self, items: list[Stored]) -> None:
+        if not self._blocked:
+            await self._wait_for_room()
+        self._delivery = asyncio.ensure_future(self._write_first(items))
+        obstacle = await asyncio.shield(self._delivery)  # a stop must learn what was committed
+        await wait_for_event(self._are_outcomes_safe, CHECKPOINT_S)
+        await self._remove_finished()
+        if obstacle is not None:
+            raise obstacle
+        if not self._blocked:
+            self._show(None)
+
+    async def _recover(self, error: Exception) -> None:
+        self._is_loaded.set()  # an outbox that cannot be opened must not stop new writes
+        self._show(error)
+        await asyncio.sleep(RETRY_S)
+
+    def _on_drained(self) -> None:
+        if self._problem:
+            self._show(None)
+        self._is_drained.set()
 
     async def _watch(self, write: RunningWrite) -> None:
         """Find out what blocks a stored write, until it ends."""
@@ -408,24 +397,16 @@ class WriteOutbox:
 
     async def _wait_for_room(self) -> None:
         """Wait for slow nodes downstream, but not for the backpressure of this full outbox."""
-        while not self._is_full:
+        while not (self._is_full or self._release_sources):
             with contextlib.suppress(TimeoutError):
                 await asyncio.wait_for(self._ctx.room(), RETRY_S)
                 return
 
-    async def _read(self) -> list[Stored]:
-        damaged = self._queue.damaged if self._queue else 0
-        items, total = await self._file.do(lambda queue: (queue.first(GROUP), queue.damaged))
-        if lost := total - damaged:
-            self._ctx.count({"dropped": lost})
-            self._ctx.error(f"{lost:,} messages in the outbox are corrupt. Check the disk.")
-        return items
-
-    async def _deliver(self, items: list[Stored]) -> Exception | None:
+    async def _write_first(self, items: list[Stored]) -> Exception | None:
         """Write the first items, for a short time; return the error of one that must wait."""
         pending = self._pending(items)
         finished: list[tuple[Message, Outcome]] = []
-        size = 1 if self._attempts or self._problem else GROUP
+        size = 1 if self._attempts or self._problem else MAX_GROUP
         end_s = self._ctx.now() + CATCH_UP_S
         try:
             while pending and (written := await self._write_stored(pending[:size])):
@@ -435,7 +416,7 @@ class WriteOutbox:
                         return error
                     self._attempts = 0
                     number, msgs = pending.pop(0)
-                    self._delivered += range(number, number + len(msgs))
+                    self._finished += range(number, number + len(msgs))
                     finished += zip(msgs, outcomes, strict=True)
                 if self._is_closing or self._ctx.now() >= end_s:
                     break
@@ -448,7 +429,7 @@ class WriteOutbox:
         if write := self._blocked:
             numbers = accumulate(map(len, write.transactions), initial=write.first)
             return list(zip(numbers, write.transactions, strict=False))
-        self._delivered += [item.number for item in takewhile(lambda it: not it.data, items)]
+        self._finished += [item.number for item in takewhile(lambda it: not it.data, items)]
         return [(it.number, self._files.unpack(it.data)["messages"]) for it in items if it.data]
 
     async def _write_stored(
@@ -516,15 +497,12 @@ class WriteOutbox:
             send()
             self._are_outcomes_safe.set()
 
-    async def _remove_delivered(self) -> None:
-        def remove(queue: Queue) -> None:
-            queue.remove(self._delivered)
-            if self._in_doubt and self._in_doubt[-1] in self._delivered:
-                self._in_doubt = range(0)
-            self._save_note(queue)
-
-        await self._file.do(remove)
-        self._delivered = []
+    async def _remove_finished(self) -> None:
+        is_past_doubt = bool(self._in_doubt) and self._in_doubt[-1] in self._finished
+        await super()._remove_finished()
+        if is_past_doubt:
+            self._in_doubt = range(0)
+        await self._file.do(self._save_note)
 
     def _save_note(self, queue: Queue) -> None:
         """Record which messages could be written twice if the next run sent them again."""
@@ -542,12 +520,12 @@ class WriteOutbox:
             if call := write.call:
                 call.interrupt()
             if self._delivery is None or self._delivery.done():
-                self._delivery = asyncio.ensure_future(self._deliver([]))
+                self._delivery = asyncio.ensure_future(self._write_first([]))
             await asyncio.wait([self._delivery], timeout=max(0, end_s - self._ctx.now()))
         if self._delivery is not None:
             self._delivery.cancel()
             try:
-                await self._remove_delivered()
+                await self._remove_finished()
             finally:
                 if write:
                     write.task.cancel()
