@@ -17,8 +17,8 @@ from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 Json = dict[str, Any]
 
-MAX_BYTES = 1_000_000
-"""Larger messages are stored only as a preview."""
+MAX_BYTES = 64 << 20
+"""As on a wire. Larger messages are stored only as a preview."""
 
 
 def dead_letter(node: str, author: str, error: str | BaseException, msg: Message) -> Json:

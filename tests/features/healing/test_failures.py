@@ -5,12 +5,19 @@ from collections import deque
 
 import pandas as pd
 import polars as pl
+import pytest
 
 from vgd_kernel.engine.measurement.counters import NodeCounters
-from vgd_kernel.features.healing.failures import MAX_HELD, Failures
+from vgd_kernel.features.healing.failures import FULL, MAX_HELD, Failures
 from vgd_kernel.services import typed_json
-from vgd_kernel.services.dead_letters import MAX_BYTES
 from vgd_kernel.toolkit.distribution.wires import PoisonError
+
+MAX_BYTES = 1_000_000
+
+
+@pytest.fixture(autouse=True)
+def _small_limit(monkeypatch):
+    monkeypatch.setattr("vgd_kernel.services.dead_letters.MAX_BYTES", MAX_BYTES)
 
 
 def held(failures, received):
@@ -39,6 +46,27 @@ def test_a_failure_beyond_the_limit_is_reported_as_lost():
     for _ in range(3):
         failures.record("n", "n", "no", {}, False)
     assert len(lost) == 2
+
+
+def test_a_full_worker_holds_back_the_failing_node_unless_it_may_drop():
+    holds, lost = set(), []
+
+    def hold_back(node, cause):
+        holds.add(node)
+        return lambda: holds.remove(node)
+
+    letters = deque({"key": str(n), "bytes": 1} for n in range(FULL - 1))
+    failures = Failures(letters, lambda: lost.append(1), hold_back=hold_back)
+    failures.record("n", "n", "no", {}, False)
+    failures.record("m", "m", "no", {}, False)
+    failures.letters(["0"])
+    assert (holds, lost) == ({"n", "m"}, [])
+    failures.letters(["1"])
+    assert not holds
+    failures.may_drop = True
+    for _ in range(2):
+        failures.record("n", "n", "no", {}, False)
+    assert (holds, lost) == (set(), [1])
 
 
 def test_a_message_that_ended_workers_is_held_for_its_wire_also_when_it_was_caught():

@@ -88,16 +88,46 @@ async def test_a_message_that_fails_among_good_ones_is_set_aside_mended_and_sent
     assert plant.state["healing"]["set_aside"] == 0
 
 
+async def test_a_full_dead_letter_queue_alerts_and_holds_the_source_back(plant, monkeypatch):
+    monkeypatch.setattr("vgd_kernel.features.healing.store.MAX_QUEUE_BYTES", 5_000_000)
+    monkeypatch.setattr("vgd_kernel.features.healing.store.PAGE_SIZE", 2)
+    monkeypatch.setattr("vgd_kernel.features.healing.failures.FULL", 1)
+    quarantine, large = plant.healing.quarantine, "x" * 3_000_000
+
+    def alerts():
+        alerts = plant.platform.alerts.overview()["alerts"]
+        return [it["summary"] for it in alerts if it["name"] == "VgdDeadLetterQueueFilling"]
+
+    await plant.deploy(flow())
+    await plant.play(1, [large])
+    (letter,) = await quarantine.messages("plant")
+    assert (letter["is_whole"], letter["msg"]["payload"] == large) == (True, True)
+    assert alerts() == ["The dead-letter queue of plant is over half full."]
+    await plant.play(1, [large, 0])
+    await plant.play(1, [0])
+    assert alerts() == ["The dead-letter queue of plant is full."]
+    await until(lambda: "queue has no room yet" in plant.state["condition"]["reason"])
+
+    await quarantine.drop("plant", letter["id"])
+    await quarantine.collect("plant")
+    assert quarantine.counts == {"plant": 3}
+    await until(lambda: plant.state["condition"]["state"] == "running")
+    await plant.deploy(flow("return None"))
+    assert await quarantine.send_all("plant") == {"resent": 3, "skipped": 0}
+    await plant.play(1, [])
+    assert (quarantine.usage, alerts()) == ({}, [])
+
+
 async def test_messages_that_keep_failing_do_not_hold_up_monitoring(plant, monkeypatch):
     await plant.deploy(flow())
     await plant.play(1, [0])
     quarantine, fetch, sent = plant.healing.quarantine, plant.healing.quarantine._fetch, []
 
-    async def after_another_failure(name, copy, stored, room):
+    async def after_another_failure(copy, stored, room):
         if room and len(sent) < 50:
             sent.append(await plant.service.send("plant", "parse", {"payload": 0}))
-            return await until(lambda: fetch(name, copy, stored, room))
-        return await fetch(name, copy, stored, room)
+            return await until(lambda: fetch(copy, stored, room))
+        return await fetch(copy, stored, room)
 
     monkeypatch.setattr(quarantine, "_fetch", after_another_failure)
     await quarantine.collect("plant")

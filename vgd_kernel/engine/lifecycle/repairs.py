@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from typing import Any
 
+from vgd_kernel.engine.delivery.backpressure import Hold
 from vgd_kernel.engine.delivery.limits import Load
 from vgd_kernel.engine.execution.run_components import RunComponents
 from vgd_kernel.engine.lifecycle.deployment import Change, Deployer, deploy
@@ -110,6 +111,16 @@ class Repairs:
         load = self._load(tab)
         load.limit = load.limit.model_copy(update={"limit": max(1, int(limit))})
         load.settle()
+
+    def hold_back(self, id: str, cause: str) -> Callable[[], None] | None:
+        """Pause the sources that lead to a node, until it restarts or the result is called.
+
+        Returns None if the node does not run, or already holds them back for this cause.
+        """
+        node, backpressure = self._components.nodes.get(id), self._components.backpressure
+        if node is None or any(it.node is node and it.cause == cause for it in backpressure.holds):
+            return None
+        return backpressure.place(Hold(node, cause))
 
     def pause(self, tab: str, seconds: float) -> None:
         """Pause the sources of a tab for a number of seconds; 0 resumes them.

@@ -16,6 +16,7 @@ from vgd_kernel.engine.state.contexts import messages_in, questions_in
 from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownDeploymentError
 from vgd_kernel.features.deployments.table_chunks import read_state
+from vgd_kernel.features.healing.failures import BATCH_SIZE
 from vgd_kernel.features.healing.incidents import Json
 from vgd_kernel.features.healing.monitor import ANSWER_LIMIT_S, ask_replica
 from vgd_kernel.model.errors import FlowError, UnknownNodeError, VgdError
@@ -30,8 +31,8 @@ if TYPE_CHECKING:
     from vgd_kernel.features.healing.store import HealingTables
 
 
-MAX_MESSAGES = 10_000
-"""Limit for the dead-letter queue of one deployment."""
+RECENT_KEYS = 10_000
+"""The keys of this many stored messages are remembered, since a restart may offer them again."""
 
 MAX_BATCHES = 10
 """Batches per replica and round. Monitoring waits meanwhile, and failures may never stop."""
@@ -48,6 +49,7 @@ class DeadLetterQueues:
 
     Attributes:
         counts: How many messages wait, by deployment.
+        usage: How full those queues are; from 1 on, they take no more.
     """
 
     def __init__(self, deployments: Deployments, tables: HealingTables, states: StateTable) -> None:
@@ -55,13 +57,30 @@ class DeadLetterQueues:
         self._tables, self._states = tables, states
         self._searched: dict[str, tuple[int, bool]] = {}  # replicas that do not run
         self.counts: dict[str, int] = {}
+        self.usage: dict[str, float] = {}
+        self._fetches: dict[str, asyncio.Task[list[Json]]] = {}  # by replica
         self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
         self._full: set[str] = set()
-        self._stored: deque[str] = deque(maxlen=MAX_MESSAGES)  # the latest keys
+        self._stored: deque[str] = deque(maxlen=RECENT_KEYS)
         deployments.controller.backlogs.dead_letters = self.add
 
     async def count(self) -> None:
         self.counts = await asyncio.to_thread(self._tables.counts)
+        self.usage = await asyncio.to_thread(self._tables.usage)
+
+    def _is_full(self, flow: str) -> bool:
+        return self.usage.get(flow, 0) >= 1
+
+    async def disable(self, flow: str) -> None:
+        """Let a deployment's replicas drop failed messages, until `collect` is called again."""
+
+        async def notify(copy: str) -> None:
+            ask = partial(ask_replica, self._deployments, copy)
+            with contextlib.suppress(VgdError, TimeoutError):  # the next round repeats it
+                async with asyncio.timeout(ANSWER_LIMIT_S):
+                    await ask("heal.letters", stored=[], most=0, may_drop=True)
+
+        await asyncio.gather(*map(notify, filter(self._is_due, self._copies(flow))))
 
     async def collect(self, flow: str, *, is_periodic: bool = False) -> None:
         """Store the dead letters of a deployment's running replicas, which then forget them.
@@ -71,20 +90,20 @@ class DeadLetterQueues:
         """
         async with self._locks[flow]:
             copies = [id for id in self._copies(flow) if not is_periodic or self._is_due(id)]
-            if len(copies) > MAX_SEQUENTIAL:
+            if len(copies) > MAX_SEQUENTIAL and not self._is_full(flow):
                 answers = await asyncio.gather(*map(self._may_have_letters, copies))
                 copies = list(compress(copies, answers))
             for copy in copies:
                 stored: list[str] = []
                 for _ in range(MAX_BATCHES):
-                    room = max(0, MAX_MESSAGES - self.counts.get(flow, 0))
-                    if not (letters := await self._fetch(flow, copy, stored, room)):
+                    room = 0 if self._is_full(flow) else BATCH_SIZE
+                    if not (letters := await self._fetch(copy, stored, room)):
                         break
                     stored = [letter.get("key", "") for letter in letters]
                     await asyncio.to_thread(self._store, flow, copy, letters)
                     await self.count()
                 else:
-                    await self._fetch(flow, copy, stored, 0)  # confirms the last batch
+                    await self._fetch(copy, stored, 0)  # confirms the last batch
             await self._collect_leftovers(flow)
             self._warn_if_full(flow)
 
@@ -96,11 +115,12 @@ class DeadLetterQueues:
         self._stored.extend(filter(None, keys))
 
     async def _may_have_letters(self, copy: str) -> bool:
-        try:
-            async with asyncio.timeout(ANSWER_LIMIT_S):
-                return bool(await ask_replica(self._deployments, copy, "heal.letters", most=1))
-        except VgdError, TimeoutError:
-            return False
+        """Ask for a replica's first dead letter, and leave the answer for `_fetch`."""
+        request = self._request(copy, [], 1)
+        await asyncio.wait([request], timeout=ANSWER_LIMIT_S)
+        if request.done() and not request.result():
+            del self._fetches[copy]
+        return request.done() and bool(request.result())
 
     def _is_due(self, id: str) -> bool:
         controller = self._deployments.controller
@@ -143,22 +163,33 @@ class DeadLetterQueues:
                 )
             self._searched[copy.id] = mark
 
-    async def _fetch(self, flow: str, copy: str, stored: list[str], room: int) -> list[Json]:
-        ask = partial(ask_replica, self._deployments, copy)
-        with contextlib.suppress(VgdError, TimeoutError):  # it has ended, or is busy
-            async with asyncio.timeout(ANSWER_LIMIT_S):
+    async def _fetch(self, copy: str, stored: list[str], room: int) -> list[Json]:
+        """Return a replica's next dead letters. A slow answer is left for the next round."""
+        request = self._request(copy, stored, room)
+        await asyncio.wait([request], timeout=ANSWER_LIMIT_S)
+        return self._fetches.pop(copy).result() if request.done() else []
+
+    def _request(self, copy: str, stored: list[str], room: int) -> asyncio.Task[list[Json]]:
+        async def request() -> list[Json]:
+            ask = partial(ask_replica, self._deployments, copy)
+            try:
                 return list(await ask("heal.letters", stored=stored, most=room))
-        return []
+            except VgdError:  # it has ended
+                return []
+
+        if copy not in self._fetches:
+            self._fetches[copy] = asyncio.create_task(request())
+        return self._fetches[copy]
 
     def _warn_if_full(self, flow: str) -> None:
-        if self.counts.get(flow, 0) < MAX_MESSAGES:
+        if not self._is_full(flow):
             self._full.discard(flow)
         elif flow not in self._full:
             self._full.add(flow)
             self._deployments.journal(flow).note(
-                f"The dead-letter queue is full ({self.counts[flow]:,} messages). Additional "
-                "failed messages are held on the workers, up to the same number. Resend or drop "
-                "some.",
+                f"The dead-letter queue is full ({self.counts[flow]:,} messages). Further "
+                "failed messages wait on the workers, which then hold back their sources. Resend "
+                "or drop some.",
                 level="warn",
             )
 
@@ -169,7 +200,7 @@ class DeadLetterQueues:
             sqlite3.Error: The store cannot be written.
         """
         async with self._locks[flow]:
-            if self.counts.get(flow, 0) >= MAX_MESSAGES:
+            if self._is_full(flow):
                 return False
             await asyncio.to_thread(self._tables.add_messages, flow, messages)
             await self.count()
@@ -180,7 +211,7 @@ class DeadLetterQueues:
         return [copy.id for copy in item.wanted() if copy.phase == "running"] if item else []
 
     async def messages(self, flow: str) -> list[Json]:
-        """Return the dead-letter queue of a deployment, oldest first.
+        """Return the oldest messages in a deployment's dead-letter queue, up to a page.
 
         Raises:
             UnknownDeploymentError: There is none.
@@ -233,22 +264,28 @@ class DeadLetterQueues:
         """
         self._deployments.describe(flow)
         await self.collect(flow)
-        rows = await asyncio.to_thread(self._tables.messages, flow)
-        if node:
-            # The document has neither removed nodes nor those of subflow instances.
-            if all(row["author"] != node for row in rows):
-                node = await self._deployments.node_id(flow, node)
-            rows = [row for row in rows if row["author"] == node]
-        resent = 0
-        for first in range(0, len(rows), RESEND_BATCH):
-            resent += await self._send_batch(flow, rows[first : first + RESEND_BATCH])
-        remaining = await asyncio.to_thread(self._tables.message_ids, flow)
-        return {"resent": resent, "skipped": sum(row["id"] in remaining for row in rows)}
+        last = max(await asyncio.to_thread(self._tables.message_ids, flow), default=0)
+        # The document has neither removed nodes nor those of subflow instances.
+        if node and not await asyncio.to_thread(self._tables.has_author, flow, node):
+            node = await self._deployments.node_id(flow, node)
+        resent = skipped = next_id = 0
+        while page := await asyncio.to_thread(self._tables.messages, flow, next_id, last):
+            rows = [row for row in page if node in ("", row["author"])]
+            for first in range(0, len(rows), RESEND_BATCH):
+                resent += await self._send_batch(flow, rows[first : first + RESEND_BATCH])
+            remaining = await self._remaining(flow, page)
+            skipped += sum(row["id"] in remaining for row in rows)
+            next_id = page[-1]["id"] + 1
+        return {"resent": resent, "skipped": skipped}
+
+    async def _remaining(self, flow: str, rows: list[Json]) -> set[int]:
+        first, last = rows[0]["id"], rows[-1]["id"]
+        return await asyncio.to_thread(self._tables.message_ids, flow, first, last)
 
     async def _send_batch(self, flow: str, rows: list[Json]) -> int:
         """Resend and remove the messages that nobody has taken meanwhile; return their number."""
         async with self._locks[flow]:
-            remaining = await asyncio.to_thread(self._tables.message_ids, flow)
+            remaining = await self._remaining(flow, rows)
             sent = []
             try:
                 for row in rows:
@@ -288,7 +325,7 @@ class DeadLetterQueues:
 
     async def _row(self, flow: str, id: int) -> Json:
         self._deployments.describe(flow)
-        rows = await asyncio.to_thread(self._tables.messages, flow, id) if id < 2**63 else []
+        rows = await asyncio.to_thread(self._tables.messages, flow, id, id) if id < 2**63 else []
         if not rows:
             raise UnknownDeploymentError(
                 f'"{flow}" has no message {id} in its dead-letter queue. It may already have been '
@@ -309,11 +346,11 @@ def dead_letters_in(values: Mapping[Key, bytes]) -> Iterator[Json]:
             yield dead_letter(node, node, REASON, waiting)
     for name, pieces in saved.get("logs", {}).items():
         for piece in pieces:
-            if name == DEAD_LETTERS:
-                yield piece
-            elif loss := loss_in(piece):
+            if loss := loss_in(piece):
                 node = piece.get("node", name)
                 yield dead_letter(node, node, loss, {}) | {"is_whole": False}
+            elif name == DEAD_LETTERS:
+                yield piece
             elif (msg := message_in(piece) or group_in(piece)) is not None:
                 node = piece["node"] if name == PENDING else name
                 yield dead_letter(node, node, REASON, msg)

@@ -19,8 +19,18 @@ from vgd_kernel.toolkit.security.redaction import redact
 
 Json = dict[str, Any]
 
-MAX_HELD, MAX_HELD_BYTES = 10_000, 64_000_000
-"""Limits of the dead letters that wait on a worker; the server fetches them every 5 s."""
+FULL, FULL_BYTES = 10_000, 32_000_000
+"""With this many dead letters on a worker, a node that fails holds back its sources.
+
+The server fetches them every 5 s, unless it is unreachable or its queue is full."""
+
+MAX_HELD, MAX_HELD_BYTES = 100_000, 128_000_000
+"""Beyond these limits, the failed messages of sources that cannot wait are lost."""
+
+_FULL_CAUSE = (
+    "has failed messages for which the dead-letter queue has no room yet. Fix the cause, then "
+    "resend or drop them."
+)
 
 BATCH_SIZE, BATCH_BYTES = 500, 4_000_000
 
@@ -32,16 +42,25 @@ FIRST_FAILURES = 20
 
 
 class Failures:
+    """The errors and dead letters of one run.
+
+    Attributes:
+        may_drop: A rule has disabled the dead-letter queue, so no source waits for it.
+    """
+
     def __init__(
         self,
         letters: deque[Json] | None = None,
         on_lost: Callable[[], None] = lambda: None,
         will_retry: Callable[[Message], bool] = lambda msg: False,
+        hold_back: Callable[[str, str], Callable[[], None] | None] = lambda node, cause: None,
     ) -> None:
         """Append dead letters to ``letters``; call ``on_lost`` for each that does not fit."""
         self._letters: deque[Json] = deque() if letters is None else letters
         self._bytes = sum(letter["bytes"] for letter in self._letters)
         self._on_lost, self._will_retry = on_lost, will_retry
+        self._hold_back, self.may_drop = hold_back, False
+        self._releases: dict[str, Callable[[], None]] = {}  # by node
         self._all: Counter[str] = Counter()
         self._uncaught: Counter[str] = Counter()
         self._reported: dict[str, tuple[int, int]] = {}
@@ -80,10 +99,19 @@ class Failures:
     def _hold(
         self, node: str, author: str, error: str | BaseException, msg: Message, **more: bool
     ) -> None:
-        if len(self._letters) >= MAX_HELD or self._bytes >= MAX_HELD_BYTES:
+        is_at_limit = len(self._letters) >= MAX_HELD or self._bytes >= MAX_HELD_BYTES
+        if is_at_limit or (self.may_drop and self._is_full):
             self._on_lost()
-            return
-        letter = dead_letter(node, author, error, msg) | more
+        else:
+            self._append(dead_letter(node, author, error, msg) | more)
+        if self._is_full and not self.may_drop and (release := self._hold_back(node, _FULL_CAUSE)):
+            self._releases[node] = release
+
+    @property
+    def _is_full(self) -> bool:
+        return len(self._letters) >= FULL or self._bytes >= FULL_BYTES
+
+    def _append(self, letter: Json) -> None:
         letter |= {"key": secrets.token_hex(8), "bytes": len(json.dumps(letter))}
         self._letters.append(letter)
         self._bytes += letter["bytes"]
@@ -113,6 +141,8 @@ class Failures:
         keys = set(stored)
         while self._letters and self._letters[0]["key"] in keys:
             self._bytes -= self._letters.popleft()["bytes"]
+        while self._releases and (self.may_drop or not self._is_full):
+            self._releases.popitem()[1]()
         oldest = list(islice(self._letters, min(most, BATCH_SIZE)))
         sizes = accumulate(letter["bytes"] for letter in oldest)
         return oldest[: max(1, sum(size <= BATCH_BYTES for size in sizes))]

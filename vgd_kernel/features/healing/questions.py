@@ -27,14 +27,16 @@ class RunRepairs:
         # other runs are not healed, and their messages are not fetched
         if run.custody.is_available:
             custody = run.custody
-            self._failures = Failures(custody.dead_letters, custody.count_lost, run.will_retry)
+            self._failures = Failures(
+                custody.dead_letters, custody.count_lost, run.will_retry, run.repairs.hold_back
+            )
             run.observe_errors(self._failures.record)
 
     def questions(self) -> Mapping[str, Ask]:
         run = self._run
         return {
             "heal.report": self._report,
-            "heal.letters": lambda stored, most: self._failures.letters(stored, most),
+            "heal.letters": self._letters,
             "heal.send": self._send,
             "heal.circuit": self._switch,
             "heal.restart": lambda node: run().repairs.restart(node),
@@ -44,6 +46,10 @@ class RunRepairs:
             "heal.limit": lambda tab, limit: run().repairs.set_limit(tab, limit),
             "heal.pause": lambda tab, seconds: run().repairs.pause(tab, seconds),
         }
+
+    def _letters(self, stored: list[str], most: int, may_drop: bool = False) -> list[Any]:
+        self._failures.may_drop = may_drop
+        return self._failures.letters(stored, most)
 
     def _report(self) -> dict[str, Any]:
         run = self._run()

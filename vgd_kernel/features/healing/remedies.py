@@ -92,9 +92,7 @@ class Remedies:
             case "open_circuit":
                 await self._switch(action, is_open=False)
             case "set_aside":
-                for message in await self._quarantine.messages(flow):
-                    if message["is_whole"]:
-                        await self._quarantine.send(flow, message["id"])
+                await self._quarantine.send_all(flow)
             case "roll_back":
                 self._need_revision(flow, action.undo["revision"])
                 old = await self._deployments.revision(flow, args["from"])

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 RECENT_S = 3600.0
 """How long a deployment's description mentions its last action."""
 
+_QUEUE_ALERT = "VgdDeadLetterQueueFilling"
 _PREDICTED = frozenset({"memory", "disk", "cpu"})
 _MILD = frozenset({"backlog", "crowded", "slow", "poison"})
 
@@ -42,6 +43,7 @@ class IncidentReporter:
         self._open: defaultdict[str, dict[int, Incident]] = defaultdict(dict)
         self._treated: dict[str, Incident] = {}
         self._alerted: set[int] = set()
+        self._filling: set[str] = set()  # the deployments whose queue may have an alert
 
     def report(self, incident: Incident, note: str = "") -> None:
         """Report the current state of an incident; ``note`` is a sentence for the logs."""
@@ -90,6 +92,25 @@ class IncidentReporter:
         elif incident.id in self._alerted:
             self._alerted.remove(incident.id)
             self._alerts.resolve(name, flow=flow, labels=labels)
+
+    def report_queues(self) -> None:
+        """Alert on each dead-letter queue that is at least half full."""
+        usage = self._quarantine.usage
+        for flow in self._filling | usage.keys():
+            if (share := usage.get(flow, 0)) < 0.5:
+                self._alerts.resolve(_QUEUE_ALERT, flow=flow)
+                continue
+            self._alerts.note(
+                _QUEUE_ALERT,
+                f"The dead-letter queue of {flow} is {'full' if share >= 1 else 'over half full'}.",
+                flow=flow,
+                severity="critical" if share >= 1 else "warning",
+                description=(
+                    f"`vgd heal messages {flow}` shows why its messages fail. Fix the cause, then "
+                    "resend or drop them. A full queue holds back the flow's sources."
+                ),
+            )
+        self._filling = set(usage)
 
     def remark(self, flow: str) -> Json:
         """Return the ``healing`` field of a deployment's description."""

@@ -147,16 +147,17 @@ class Healing:
 
         async def collect(flow: str) -> None:
             try:
-                await self.quarantine.collect(flow, is_periodic=True)
+                if self._healer.mode_of(flow, steps.set_aside()) == "forbid":
+                    await self.quarantine.disable(flow)
+                else:
+                    await self.quarantine.collect(flow, is_periodic=True)
             except (sqlite3.Error, VgdError) as error:
                 logger.warning("Cannot store the dead letters of %s: %s", flow, error)
 
-        flows, step = self._deployments.controller.machine.items, steps.set_aside()
-        await asyncio.gather(
-            *(collect(flow) for flow in flows if self._healer.mode_of(flow, step) != "forbid")
-        )
+        await asyncio.gather(*map(collect, self._deployments.controller.machine.items))
         if not self.quarantine.counts.keys() <= self._deployments.controller.machine.items.keys():
             await self.quarantine.count()  # a deployment was removed, and its list with it
+        self._reporter.report_queues()
 
     def _post(self, event: state_machine.Event) -> list[tuple[Action, asyncio.Task[None]]]:
         """Pass an event to the healer; return the actions that it started."""

@@ -140,8 +140,9 @@ async def test_the_command_and_python_show_and_mend_the_same(
 
 
 async def test_all_failed_messages_of_a_node_are_resent_once_and_in_order(
-    call, failing, jp_serverapp, jp_http_port, jp_base_url, capsys, tmp_path
+    call, failing, jp_serverapp, jp_http_port, jp_base_url, capsys, tmp_path, monkeypatch
 ):
+    monkeypatch.setattr("vgd_kernel.services.dead_letters.MAX_BYTES", 1_000_000)
     payloads = [f"reading-{number}" for number in range(120)]
     platform = await failing("x" * 1_100_000, *payloads)
     assert await call("POST", LIST, name="plant", body={"node": "out"}) == {
