@@ -14,6 +14,7 @@ from vgd_kernel.features.deployments.control import backlogs as book
 from vgd_kernel.features.deployments.wires import backlogs
 from vgd_kernel.features.deployments.worker.worker import host_flows
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
+from vgd_kernel.features.monitoring.series.levels import flow_levels
 from vgd_kernel.model import installed
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.exhaustive]
@@ -146,6 +147,16 @@ async def test_a_neighbor_of_a_lost_worker_sends_its_log_before_the_new_messages
     await plant.send(5, worker="b")
     await plant.join("c", "center")
     assert await plant.arrived() == list(range(10))
+
+
+async def test_the_queue_figures_count_what_waits_for_an_absent_machine(plant):
+    await plant.join("c", "center")
+    await plant.arrived()
+    await plant.end("c")
+    await plant.send(3, worker="a")
+    await plant.shows("3 messages are waiting")
+    assert flow_levels(await plant.platform.collector.collect(), "line")["queued"] == 3
+    assert plant.service.controller.backlogs.waiting_for_machines() == {"c": 3}
 
 
 async def test_the_status_names_a_worker_that_is_gone_with_messages(plant):

@@ -25,7 +25,7 @@ async def test_levels_follow_every_change_of_a_mostly_idle_flow():
             Sample("vgd_flow_wanted", flow, 1),
             Sample("vgd_copy_counted_seconds", flow, 100 + step),
             Sample("vgd_flow_messages_total", flow, messages),
-            Sample("vgd_flow_queued", flow, queued),
+            Sample("vgd_flow_waiting_in_memory", flow, queued),
             Sample("vgd_copy_up", {**flow, "worker": "w"}, 1),
             Sample("vgd_worker_memory_bytes", {"worker": "w"}, 1000 + step),
         ]

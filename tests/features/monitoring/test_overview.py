@@ -23,6 +23,7 @@ def snapshot(time_s, **flows):
     for flow, facts in flows.items():
         of, node = {"flow": flow}, {"flow": flow, "node": "n"}
         gauges = {"wanted": 1, "up": 1, "revision": 2, "queued": 0, "queue_limit": 100} | facts
+        gauges.setdefault("waiting_in_memory", gauges["queued"])
         errors = gauges.pop("errors", 0)
         samples += [Sample(f"vgd_flow_{name}", of, value) for name, value in gauges.items()]
         samples += [

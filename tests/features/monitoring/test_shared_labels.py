@@ -12,7 +12,14 @@ def bucket_labels(revision, node_count):
     times = {"buckets": [1] * len(BUCKET_BOUNDS), "sum_s": 0.1}
     node = {"name": "", "type": "change", "label": "change", **counts, **times}
     nodes = {f"n{number}": node for number in range(node_count)}
-    reading = {"counted_s": 5, "inputs": 1, "queued": 0, "queue_limit": 9, "busy_s": 0.1}
+    reading = {
+        "counted_s": 5,
+        "inputs": 1,
+        "waiting": 0,
+        "queued": 0,
+        "queue_limit": 9,
+        "busy_s": 0.1,
+    }
     replica = {"flow": "meter", "copy": "meter", "revision": revision}
     samples = list(run_samples(replica, reading | {"nodes": nodes, "dropped": 0}))
     return samples, [sample.labels for sample in samples if sample.name.endswith("_bucket")]

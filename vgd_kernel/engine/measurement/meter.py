@@ -96,7 +96,8 @@ class Meter:
 
         Returns:
             ``counted_s``, ``busy_s``, ``inputs``, ``dropped`` (at the limits of queues and wires),
-            ``queued`` and ``queue_limit`` (of the fullest tab), and under ``nodes`` by id:
+            ``waiting`` (in all tabs), ``queued`` and ``queue_limit`` (of the fullest one), and
+            under ``nodes`` by id:
             ``name``, ``type``, ``received``, ``sent``, ``errors``, ``queued``, ``totals``,
             ``sum_s`` and ``buckets`` (cumulative, one more than bounds; empty for a node that was
             never timed).
@@ -116,6 +117,7 @@ class Meter:
             if id not in wired and row["type"] not in LISTENERS and not self._is_inner(nodes[id])
         )
         waiting, limit = self._fullest(queued)
+        loads = self._components.limits.loads().values()
         since_s = self._marked_s if since_deploy else self._started_s
         return {
             "counted_s": self._components.clock.now() - since_s,
@@ -124,6 +126,7 @@ class Meter:
             "dropped": max(0, self._dropped() - (self._marked_dropped if since_deploy else 0)),
             "queued": waiting,
             "queue_limit": limit,
+            "waiting": queued.total() + sum(load.in_flight for load in loads),
             "nodes": rows,
         }
 

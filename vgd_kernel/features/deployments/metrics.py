@@ -23,6 +23,8 @@ METRICS = (
         "1 for the deployment's current state."
     )),
     Metric("vgd_flow_revision", "gauge", "", _FLOW, "Number of the latest revision."),
+    Metric("vgd_flow_waiting_on_disk", "gauge", "messages", _FLOW,
+           "Messages that wait in outboxes, and all those in the logs of wires."),
     Metric("vgd_backlog_messages", "gauge", "messages", _FLOW,
            "Messages on wires and in outboxes whose receiver lags or whose sender has left."),
     Metric("vgd_backlog_lost_total", "counter", "messages", _FLOW,

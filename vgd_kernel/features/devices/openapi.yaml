@@ -118,7 +118,7 @@ components:
         labels: {type: object, additionalProperties: {type: string}}
         label_overrides: {type: object, additionalProperties: {type: [string, "null"]}, description: The labels that were set or removed on the server.}
         flows: {type: array, items: {type: string}}
-        backlog: {type: integer, description: Messages in its outboxes and on its stalled wires.}
+        backlog: {type: integer, description: Messages in its outboxes and on stalled wires from and to it.}
         disk_bytes: {type: [number, "null"]}
         disk_limit_bytes: {type: [number, "null"]}
         clones: {type: integer, description: Machines that were refused for using its identity.}

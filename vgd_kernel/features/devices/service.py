@@ -7,7 +7,7 @@ import contextlib
 import logging
 import sqlite3
 import time
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.features.deployments.control.placement_events import Relabeled, Retire
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownWorkerError
 from vgd_kernel.features.deployments.link import Link
-from vgd_kernel.features.deployments.replicas import deployment_of
+from vgd_kernel.features.deployments.replicas import deployment_of, machine_of
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.uplink.heartbeat_intervals import PACES, STANDARD
 from vgd_kernel.features.devices.record import REMEDY, DeviceRecord, is_standalone, shares_identity
@@ -85,6 +85,7 @@ class Devices:
         self._table = table
         self._deployments = deployments
         self._controller = controller = deployments.controller
+        self._inbound: Counter[str] = Counter()  # messages that wait for each machine
         self._records: dict[str, DeviceRecord] = {}
         self._links: dict[str, list[Link]] = {}  # the newest last
         self._expected_until_s: dict[str, float] = {}
@@ -192,7 +193,7 @@ class Devices:
             "labels": dict(record.labeled(card).labels),
             "label_overrides": dict(record.overrides),
             "flows": record.flows,
-            "backlog": record.backlog,
+            "backlog": record.backlog + self._inbound[machine_of(card)],
             "disk_bytes": record.disk_bytes,
             "disk_limit_bytes": record.disk_limit_bytes,
             "clones": len(record.clones),
@@ -241,6 +242,7 @@ class Devices:
         for metric in (_DISK, _DISK_LIMIT, _OUTBOX):
             for sample in snapshot.select(metric):
                 readings[sample.labels["worker"]][sample.name] = sample.value
+        self._inbound = self._controller.backlogs.waiting_for_machines()
         on_wires = self._controller.backlogs.waiting_by_worker()
         for name in readings.keys() & self._links.keys():
             record, reading = self._records[name], readings[name]

@@ -176,6 +176,7 @@ class ClusterSamples:
             backlogs = self._deployments.controller.backlogs
             in_outboxes = deployment.get("outboxes", {}).get("messages", 0)
             yield Sample("vgd_backlog_messages", flow, backlogs.waiting(name) + in_outboxes)
+            yield Sample("vgd_flow_waiting_on_disk", flow, backlogs.logged(name) + in_outboxes)
             yield Sample("vgd_backlog_lost_total", flow, backlogs.lost[name])
             yield Sample("vgd_flow_state", fixed_labels(flow=name, state=state), 1)
             yield Sample("vgd_flow_revision", flow, deployment["revision"])

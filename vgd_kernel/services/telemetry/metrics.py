@@ -36,6 +36,8 @@ _TABLE = (
            "Node errors, caught or uncaught."),
     Metric("vgd_flow_lost_total", "counter", "messages", _COPY,
            "Messages dropped at the limit of a queue, outbox, wire or dead-letter queue."),
+    Metric("vgd_flow_waiting_in_memory", "gauge", "messages", _COPY,
+           "Queued and in-flight messages in all tabs."),
     Metric("vgd_flow_queued", "gauge", "messages", _COPY,
            "Queued and in-flight messages in the tab that is closest to its limit."),
     Metric("vgd_flow_queue_limit", "gauge", "messages", _COPY, "The queue limit of that tab."),

@@ -85,6 +85,7 @@ def run_samples(labels: Mapping[str, str], reading: Json) -> Iterator[Sample]:
     yield Sample("vgd_flow_errors_total", labels, sum(node["errors"] for node in nodes))
     by_nodes = sum(node["totals"].get("dropped", 0) for node in nodes)
     yield Sample("vgd_flow_lost_total", labels, reading["dropped"] + by_nodes)
+    yield Sample("vgd_flow_waiting_in_memory", labels, reading["waiting"])
     yield Sample("vgd_flow_queued", labels, reading["queued"])
     yield Sample("vgd_flow_queue_limit", labels, reading["queue_limit"])
     yield Sample("vgd_flow_busy_seconds_total", labels, reading["busy_s"])

@@ -23,7 +23,13 @@ from vgd_kernel.features.deployments.control.placement_state import PlacementMac
 from vgd_kernel.features.deployments.control.wiring import receivers_of
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.partitions import Crossing
-from vgd_kernel.features.deployments.replicas import copy_id, deployment_of, replica_of
+from vgd_kernel.features.deployments.replicas import (
+    copy_id,
+    deployment_of,
+    machine_of,
+    partition_of,
+    replica_of,
+)
 from vgd_kernel.features.deployments.wires.backlogs import STALLED_S
 from vgd_kernel.features.deployments.wires.run_wires import LOSS_SHOWN_S
 from vgd_kernel.model.errors import VgdError
@@ -332,6 +338,21 @@ class BacklogTracker:
     def waiting(self, name: str) -> int:
         """Return how many messages of a deployment wait in logs, as last reported."""
         return sum(log.count for log in self._logs_of(name) if _is_waiting(log))
+
+    def logged(self, name: str) -> int:
+        """Return how many messages of a deployment are in logs, even if these keep moving."""
+        return sum(log.count for log in self._logs_of(name))
+
+    def waiting_for_machines(self) -> Counter[str]:
+        """Return how many messages wait elsewhere for the only replica of a part, by machine."""
+        counts: Counter[str] = Counter()
+        for log in filter(_is_waiting, self._logs.values()):
+            item = self._machine.items.get(log.deployment)
+            planned = item.planned if item and self._is_current(log) else ()
+            machines = [it.last_machine for it in planned if partition_of(it.id) == log.crossing.to]
+            if len(machines) == 1 and machines[0] != machine_of(log.worker):
+                counts[machines[0]] += log.count
+        return counts
 
     def waiting_by_worker(self) -> Counter[str]:
         """Return how many messages wait in the logs of each worker, by its name."""

@@ -42,7 +42,10 @@ _RATES = {
 def flow_levels(snapshot: Snapshot, flow: str) -> dict[str, float]:
     """Return a flow's gauges by their short names, omitting unknown values."""
     of = {"flow": flow} if flow != ALL_FLOWS else {}
-    levels: dict[str, float | None] = {"queued": snapshot.total("vgd_flow_queued", **of)}
+    queued = snapshot.total("vgd_flow_waiting_in_memory", **of)
+    if on_disk := snapshot.total("vgd_flow_waiting_on_disk", **of):
+        queued = (queued or 0) + on_disk
+    levels: dict[str, float | None] = {"queued": queued}
     is_counted = snapshot.select(_RATES["messages"], **of)
     if snapshot.elapsed_s and (is_counted or snapshot.increase(_RATES["inputs"], **of)):
         levels |= {short: snapshot.rate(name, **of) for short, name in _RATES.items()}
