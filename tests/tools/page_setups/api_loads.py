@@ -99,8 +99,7 @@ def check(page):
     with psycopg.connect(os.environ["WAREHOUSE"]) as warehouse:
         assert warehouse.execute("SELECT count(*) FROM orders").fetchone() == (COUNT,)
 
-    page.load.run(wait=True)  # with the steps of the last two sections
+    page.load.run(wait=True)  # with the steps of the last section
     assert len(list(Path("out").glob("orders*.parquet"))) == 2
     with closing(sqlite3.connect("shop.db")) as shop:
         assert shop.execute("SELECT count(*) FROM orders").fetchone() == (COUNT,)
-        assert shop.execute("SELECT count(*) FROM new_orders").fetchone() == (COUNT,)

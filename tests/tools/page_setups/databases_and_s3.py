@@ -59,6 +59,9 @@ def check(page):
 
     run = page.job.status()["last_run"]
     assert run["state"] == "succeeded", run["error"]
+    page.copy.run(wait=True)  # with the steps of the later sections
+    with closing(sqlite3.connect("staging.db")) as staging:
+        assert staging.execute("SELECT count(*) FROM new_orders").fetchone() == (3,)
     bucket = S3Server(page.lake["endpoint"]).files()
     assert bucket.exists("lake/reports/revenue.report.html")
     assert bucket.exists("lake/orders/day=2026-03-02")
