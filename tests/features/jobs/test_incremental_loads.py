@@ -211,7 +211,7 @@ async def test_a_retry_from_the_failed_step_commits_the_watermark_once(schedule,
 
 
 @pytest.mark.parametrize("source", ["sql", pytest.param("api", marks=pytest.mark.long)])
-async def test_a_retry_removes_the_deleted_rows_or_warns(schedule, api, root, source):
+async def test_a_retry_removes_the_deleted_rows_or_leaves_them(schedule, api, root, source):
     def publish(*records):
         api.orders = [{"id": id, "updated_at": time} for id, time in records]
         with contextlib.closing(sqlite3.connect("shop.db")) as shop:
@@ -234,7 +234,7 @@ async def test_a_retry_removes_the_deleted_rows_or_warns(schedule, api, root, so
     retry = await ended(schedule, await schedule.retry(job, failed, history, cause="test"))
     assert (retry.error, retry.warning.count("(id 3: 2062")) == ("", 1)
     if source == "api":  # it reads when it starts, so a retry leaves it out
-        assert "No deleted rows were removed" in retry.warning
+        assert "left to the next run" in (root / retry.folder / "log.txt").read_text()
     else:
         assert "Removed 1 row" in (root / retry.folder / "log.txt").read_text()
     assert not (await run_once(schedule, job)).warning

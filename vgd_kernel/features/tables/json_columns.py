@@ -15,14 +15,16 @@ from functools import lru_cache
 from typing import Any, NamedTuple
 from uuid import UUID
 
+from vgd_kernel.model.errors import MessageError
 from vgd_kernel.toolkit.values.table_values import native_value
 
 Texts = Sequence[str | None]
 """A column's documents as JSON text, with None for NULL."""
 
 _INEXACT = (
-    'In column "{}", JSON null is stored as NULL, or long numbers are rounded, because their rows '
-    "cannot be identified. Select the table's key first, and keep that column."
+    'In column "{}", JSON null would be stored as NULL, or long numbers would be rounded, because '
+    "their rows cannot be identified. Select the table's key first, and keep that column. Or store "
+    "the documents as text, with CAST(… AS TEXT) in the query."
 )
 _MAY_BE_ROUNDED = re.compile(r'\d(?<![\w."]\d)(?:[\d.]{15}|[\d.]*[eE][-+]?\d+(?![\w"-]))')
 _FORMS = {dict: "object", list: "array", bool: "boolean", int: "number", float: "number"}
@@ -34,7 +36,6 @@ class Documents(NamedTuple):
 
     type: str
     texts: list[str | None]
-    warnings: Sequence[str] = ()
     is_stored: bool = True
 
     def are_documents(self) -> bool:
@@ -71,7 +72,8 @@ def note_of(table: Any, name: str, source: Documents, *, is_text: bool) -> dict[
         if cells[at] is None or not _is_same(text, as_json(cells[at]))
     }
     if misspelled:
-        details["keys"] = None
+        values = _row_ids(table, [], cells)
+        details |= {"keys": None, "inexact": sorted({values[at] for at in misspelled})}
         for keys in _key_choices(table, name):
             ids = _row_ids(table, keys, cells)
             exact = {ids[at]: source.texts[at] for at in misspelled}
@@ -90,7 +92,11 @@ def notes_in(msg: Mapping[str, Any]) -> Mapping[str, Mapping[str, str]]:
 
 
 def documents_in(table: Any, notes: Mapping[str, Mapping[str, str]]) -> dict[str, Documents]:
-    """Return the noted columns of a table, apart from those that a step has turned into others."""
+    """Return the noted columns of a table, apart from those that a step has turned into others.
+
+    Raises:
+        MessageError: A cell misspells its document, which can no longer be found.
+    """
     names, columns = _names(table) if notes else (), {}
     for name in (name for name in notes if name in names):
         type, details = notes[name]["type"], _parsed(notes[name]["details"])
@@ -103,9 +109,10 @@ def documents_in(table: Any, notes: Mapping[str, Mapping[str, str]]) -> dict[str
             continue
         texts, keys = as_texts(cells), details.get("keys", [])
         if keys is None or not all(key in names for key in keys):
-            columns[name] = Documents(type, texts, [_INEXACT.format(name)])
-            continue
-        if exact := details.get("exact"):
+            ids = _row_ids(table, [], cells)
+            if not set(details.get("inexact", ids)).isdisjoint(ids):
+                raise MessageError(_INEXACT.format(name))
+        elif exact := details.get("exact"):
             texts = list(map(exact.get, _row_ids(table, keys, cells), texts))
         columns[name] = Documents(type, texts)
     return columns

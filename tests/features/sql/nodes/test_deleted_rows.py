@@ -191,14 +191,13 @@ def test_the_keys_are_read_from_before_the_start_value(shop, warned_night):
     assert run() == ([1, 3, 4], [])
 
 
-def test_nothing_is_removed_if_the_keys_cannot_be_read(shop, warned_night):
+def test_nothing_is_written_if_the_keys_cannot_be_read(shop, warned_night):
     nightly(warned_night, Files())()
     shop.execute("UPDATE orders SET id = 5, version = 5 WHERE id = 1")
     run = nightly(warned_night, Files(), lambda x: orders(x, max_rows=3), if_deleted="remove")
-    ids, [warning] = run()
-    assert ids == [1, 2, 3, 4, 5]
-    assert "No deleted rows were removed" in warning
-    assert "more than 3 rows" in warning
+    with pytest.raises(RunFailedError, match=r'more than 3 rows.*set if_deleted="keep"'):
+        run()
+    assert sorted(Files().read()["id"]) == [1, 2, 3, 4]
 
 
 def by_site(flow):
@@ -213,8 +212,7 @@ def test_a_run_of_a_job_with_overridden_parameters_removes_nothing(shop, warned_
     run()
     shop.execute("DELETE FROM orders WHERE id = 1")
     warned_night.log.add(RunWatermarks(overrides="other"))
-    ids, [warning] = run()
-    assert (ids, "overridden parameters" in warning) == ([1, 2, 3, 4], True)
+    assert run() == ([1, 2, 3, 4], [])
     assert run() == ([2, 3, 4], [])
 
 

@@ -16,6 +16,7 @@ from pyarrow import parquet
 from sql_nodes import Desk
 
 from vgd_kernel import Flow, col
+from vgd_kernel.model.errors import RunFailedError
 
 pytestmark = [pytest.mark.needs("postgresql"), pytest.mark.exhaustive]
 
@@ -149,10 +150,15 @@ def test_documents_stay_with_their_rows_through_steps_and_increments(source, url
     source.equals(stored(desk))
 
 
-def test_documents_whose_rows_cannot_be_found_are_named(source, url, stack):
+def test_documents_whose_rows_cannot_be_found_are_refused(source, url, stack):
     desk = Desk(stack, engine="server", credentials={"url": url})
-    [warning] = source.night(["null", None], lambda rows: into(desk)(rows.select_columns("doc")))
-    assert "JSON null is stored as NULL" in warning
+    with pytest.raises(RunFailedError, match="JSON null would be stored as NULL"):
+        source.night(["null", None], lambda rows: into(desk)(rows.select_columns("doc")))
+
+    def without_nulls(rows):
+        into(desk)(rows.filter_rows(col("id") == 4).select_columns("doc"))
+
+    assert source.night(["null", None, "{}"], without_nulls) == []
 
 
 def test_a_column_that_a_step_has_converted_is_no_json(source, url, stack):

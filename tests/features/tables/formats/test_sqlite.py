@@ -6,7 +6,6 @@ import sqlite3
 from contextlib import closing
 from pathlib import Path
 
-import pandas as pd
 import pyarrow as pa
 import pytest
 from pyarrow import parquet
@@ -15,9 +14,7 @@ from table_calls import stored, written
 from vgd_kernel import Flow
 from vgd_kernel.features.tables.formats.options import Options, TableError
 from vgd_kernel.features.tables.formats.reader import read_table
-from vgd_kernel.features.tables.formats.writing import Style, write
 from vgd_kernel.features.tables.pandas_helpers.arrow_columns import to_arrow
-from vgd_kernel.features.tables.publishing import LocalPublishing
 
 pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("in_empty_folder")]
 
@@ -136,10 +133,15 @@ def test_an_older_sqlite_table_is_found_in_any_case():
     assert '"Sales" was replaced by "sales"' in warning
 
 
-@pytest.mark.parametrize(
-    ("first", "second", "text"), [(None, 10, "become text"), (5, "24E01", "becomes a number")]
-)
-def test_an_append_that_sqlite_converts_gets_a_warning(first, second, text):
-    stored({"v": [first]}, "t.sqlite")
-    frame = pd.DataFrame({"v": [second]})
-    assert text in write(frame, "t.sqlite", Style(appends=True), LocalPublishing(), Options())[0]
+def test_numbers_that_sqlite_stores_as_text_get_a_warning():
+    stored({"v": [None]}, "t.sqlite")
+    assert "become text" in written("t.sqlite", {"v": [10]}, appends=True)[0]
+
+
+@pytest.mark.parametrize("code", ["007", "24E01", "3.10", "+49"])
+def test_a_code_that_sqlite_would_turn_into_a_number_is_refused(code):
+    stored({"v": [5]}, "t.sqlite")
+    with pytest.raises(TableError, match="which would change"):
+        written("t.sqlite", {"v": ["6", code]}, appends=True)
+    assert not written("t.sqlite", {"v": ["7", "1.5"]}, appends=True)
+    assert read_table("t.sqlite", Options()).frame["v"].tolist() == [5, 7, 1.5]

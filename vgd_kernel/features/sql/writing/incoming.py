@@ -343,7 +343,6 @@ def _incoming(
         own = {} if isinstance(value, list) else {x: str(arrays[x].type) for x in arrays}
         arrays = {column: _in_microseconds(array) for column, array in arrays.items()}
         losses = [*_lost_nanoseconds(arrays, dialect), *_lost_orders(value)]
-        losses += (warning for each in documents.values() for warning in each.warnings)
         notes = list(_widened(own, columns, dialect))
         table = Incoming(
             name, columns, [], is_optional, zones, losses=losses, source_types=own, notes=notes

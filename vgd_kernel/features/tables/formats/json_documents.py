@@ -34,12 +34,12 @@ class Fitted(NamedTuple):
     warnings: list[str]
 
 
-def with_documents(frame: pd.DataFrame, msg: Mapping[str, Any]) -> tuple[pd.DataFrame, list[str]]:
-    """Return a message's table with JSON columns in the types for a new file, and warnings."""
+def with_documents(frame: pd.DataFrame, msg: Mapping[str, Any]) -> pd.DataFrame:
+    """Return a message's table with JSON columns in the types for a new file."""
     rows = msg.get("payload")  # in a DataFrame, a large integer beside a fraction is rounded
     is_rows = isinstance(rows, list) and rows and all(isinstance(row, Mapping) for row in rows)
     if not (columns := documents_in(rows if is_rows else frame, notes_in(msg))):
-        return frame, []
+        return frame
     frame = frame.copy(deep=False)
     for name, documents in columns.items():
         array = typed_array(documents.texts)
@@ -48,7 +48,7 @@ def with_documents(frame: pd.DataFrame, msg: Mapping[str, Any]) -> tuple[pd.Data
         elif pa.types.is_integer(array.type) and frame[name].dtype.kind == "f":  # beside a NULL
             _put(frame, name, array)
         note_columns(frame, "json", {name: "text" if is_text else "values"})
-    return frame, [warning for each in columns.values() for warning in each.warnings]
+    return frame
 
 
 def open_columns(frame: pd.DataFrame) -> dict[str, str]:

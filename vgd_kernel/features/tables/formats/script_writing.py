@@ -137,20 +137,22 @@ def sql_name(name: str) -> str:
 
 
 def refuse_changed_cells(column: pd.Series, stored: str) -> None:
-    """Stop if a numeric column of SQLite would drop leading zeros or round a number."""
+    """Stop if a numeric column of SQLite would change a code such as 007, or round a number."""
     if column.dtype.kind == "f" or not stored or re.search("(?i)CHAR|CLOB|TEXT|BLOB|ANY", stored):
         return
     largest = 2**53 if re.search("(?i)REAL|FLOA|DOUB", stored) else 2**63 - 1
     if column.dtype.kind in "bM" or (column.dtype.kind == "i" and largest > 2**53):
         return
-    for text in map(str, cells_of(column)):
+    for cell in cells_of(column):
+        text = str(cell)
         is_long = re.fullmatch(r"-?[0-9]{16,}", text) and abs(int(text)) > largest
         if re.fullmatch(r"[-+]?[0-9]*[.][0-9]+([eE][-+]?[0-9]{1,3})?", text):
             is_long = not fits_float(Decimal(text))
-        if is_long or re.fullmatch(r"0[0-9]+([.][0-9]*)?", text):
+        if is_long or (isinstance(cell, str) and changes_as_number(cell)):
             raise ValueError(
                 f'column "{column.name}" is stored as {stored}, which would change {text}. Set '
-                'its type to text in "read table", and write to a new table'
+                'its type to text in "read table" and write to a new table, or convert it with '
+                "rule.to_number()"
             )
 
 
@@ -162,16 +164,12 @@ def changes_as_number(text: str) -> bool:
 
 
 def type_conflicts(column: pd.Series, stored: str) -> list[str]:
-    """Return a warning if SQLite would store numbers as text, or text as numbers."""
-    start = f'Column "{column.name}" is stored as {stored}'
-    advice = 'Set its type in "read table", and write to a new table.'
+    """Return a warning if SQLite would store numbers as text."""
     if re.search("(?i)CHAR|CLOB|TEXT", stored) and column.dtype.kind in "biuf" and column.count():
-        return [f"{start}, so the new numbers become text, and 10 sorts before 9. {advice}"]
-    is_numeric = re.search("(?i)INT|REAL|FLOA|DOUB|NUM|DEC|BOOL", stored)
-    if is_numeric and column.dtype.kind in "OU":
-        for cell in cells_of(column):
-            if isinstance(cell, str) and changes_as_number(cell):
-                return [f'{start}, so new text such as "{cell}" becomes a number. {advice}']
+        return [
+            f'Column "{column.name}" is stored as {stored}, so the new numbers become text, and 10 '
+            'sorts before 9. Set its type in "read table", and write to a new table.'
+        ]
     return []
 
 

@@ -11,8 +11,10 @@ from vgd_kernel.features.tables.flow_checks import increments_of
 from vgd_kernel.features.tables.incremental.deleted_rows import RESET_PLACEHOLDER, IfDeleted
 from vgd_kernel.features.tables.incremental.source_keys import key_source
 from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.features.tables.refusal import RefusalError, Remedy
 from vgd_kernel.features.tables.steps.frames import to_frame
 from vgd_kernel.model import Context, Message
+from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.toolkit.runtime.append_log import AppendLog
 from vgd_kernel.toolkit.runtime.platform_context import platform
@@ -28,37 +30,45 @@ class Deletions:
         self._reset_command = ""
 
     async def source_keys(self, msg: Message, table: Any) -> list[Any]:
-        """Return the tables of `ReadKeys`; or warn and return none if they are not certain.
+        """Return the tables of `ReadKeys`; or none if this run reads only a part of the source.
 
         Args:
             table: The increment that the step is about to store.
 
         Raises:
-            FieldError: The keys of the step are not those of the source.
+            FieldError: The keys cannot be read completely, or are not those of the source.
         """
-        source = key_source(self._ctx, self._sources[0]) if self._sources else None
         if len(self._sources) > 1:
-            objection = "the rows come from several steps with a watermark column"
-        elif source is None:  # as in a retry that skips it
-            objection = "no source with a watermark column has run in this attempt and process"
-        elif msg.get("parts"):
-            objection = "the table is only a part of a sequence"
-        elif not (objection := await source.objection()):
+            raise self._refusal("the rows come from several steps with a watermark column")
+        if msg.get("parts"):
+            raise self._refusal("the table is only a part of a sequence")
+        source = key_source(self._ctx, self._sources[0]) if self._sources else None
+        try:
+            # A retry may skip the source.
+            objection = await source.objection() if source else "the source has not run this time"
+            if source is None or objection:
+                self._ctx.log(f"Deleted rows are left to the next run, because {objection}.")
+                return []
             self._reset_command = source.reset_command
-            try:
-                keys = await source.read(self._keys)
-            except FieldError:
-                raise
-            except FlowError as error:
-                objection = f"the source's keys could not be read completely: {error}"
-            else:
-                if self._ctx.upstream()[self._ctx.id].senders == tuple(self._sources):
-                    return keys
-                await asyncio.to_thread(_refuse_changed_keys, table, keys[0])
-                return keys[:1]  # the steps in between may leave out rows
+            keys = await source.read(self._keys)
+        except FieldError:
+            raise
+        except FlowError as error:
+            raise self._refusal(f"the keys could not be read completely: {error}") from None
+        if self._ctx.upstream()[self._ctx.id].senders == tuple(self._sources):
+            return keys
+        await asyncio.to_thread(_refuse_changed_keys, table, keys[0])
+        return keys[:1]  # the steps in between may leave out rows
+
+    def _refusal(self, reason: str) -> RefusalError:
         verb = "marked" if self._if_deleted == "mark" else "removed"
-        self.warn(f"No deleted rows were {verb}, because {objection.rstrip('.')}.")
-        return []
+        config = self._ctx.upstream()[self._ctx.id].config
+        field = "if_deleted" if config and builtin_type(config) == "sql" else "ifDeleted"
+        return RefusalError(
+            f"Nothing was written. Deleted rows cannot be {verb}, because {reason.rstrip('.')}.",
+            Remedy("Keep the deleted rows", 'if_deleted="keep"', {field: "keep"}),
+            field=field,
+        )
 
     @cached_property
     def _sources(self) -> list[str]:

@@ -147,7 +147,7 @@ class IncrementalLoad:
         if is_overridden:
             return "this run has overridden parameters"
         if self._has_several_sources:
-            return f'"{ctx.label}" has read with different values, so each read is only a part'
+            raise FlowError(f'"{ctx.label}" has read with different values, each only a part')
         return ""
 
     def time_warnings(

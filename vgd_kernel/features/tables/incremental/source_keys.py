@@ -24,6 +24,7 @@ class KeySource:
 
     Attributes:
         objection: Returns why they may not be those of the whole copy, as a clause; or "".
+            It raises `FlowError` if that holds for later runs too.
         reset_command: Makes the source load all records again; empty before its first read.
     """
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import os
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -42,7 +42,7 @@ from vgd_kernel.features.tables.steps.file_rows import input_jumps, numbered_by
 from vgd_kernel.features.tables.steps.frames import table_payload, to_frame, to_table
 from vgd_kernel.features.tables.steps.handover import convert_payload, unseal_payload
 from vgd_kernel.features.tables.steps.planning import before_write, streaming
-from vgd_kernel.features.tables.steps.step import ColumnNames
+from vgd_kernel.features.tables.steps.step import ColumnNames, add_warnings
 from vgd_kernel.features.tables.steps.table import OUTPUT_COLOR, PandasCode, Table, counted
 from vgd_kernel.features.tables.steps.warnings import show_result
 from vgd_kernel.model import Context, Label, Message, NodeSpec, Phrase, Receive, text_field
@@ -451,7 +451,7 @@ class WriteTable(TableFileNode):
             frame = deletions.as_written(frame) if deletions else frame
             options = Options(storage=self.storage(), guard=guard_of(ctx.service))
             style = configured.of(name)
-            frame, inexact = _with_documents(frame, msg, style)
+            frame = _with_documents(frame, msg, style)
             notes.update(change_notes(frame, style.format))
             has_header = not (self.append and os.path.isfile(Path(name).expanduser()))  # noqa: PTH113 - never raises
             escaped = count_escaped(frame, style, has_header=has_header)
@@ -461,7 +461,6 @@ class WriteTable(TableFileNode):
                 from vgd_kernel.features.tables.formats.partition_writing import write_partitions
 
                 save = partial(write_partitions, [frame], *save.args[1:])
-            save = partial(_save_after, inexact, save)
             if "://" in name or self.keeps_rows or self.partition_by:
                 return len(frame), escaped, once(frame, save)
             reuse = partial(
@@ -478,7 +477,7 @@ class WriteTable(TableFileNode):
             from vgd_kernel.features.tables.pandas_helpers.arrow_columns import as_stored
 
             frame = as_stored(to_table(table_payload(msg)))
-            frame, _ = _with_documents(frame, msg, style.of(str(path)))
+            frame = _with_documents(frame, msg, style.of(str(path)))
             write(frame, str(path), style, publishing, Options())
 
         async def work(msg: Message) -> Message:
@@ -519,9 +518,7 @@ class WriteTable(TableFileNode):
             text += deletions.status_text(deleted) if deletions else ""
             if warnings is None:
                 text += " in an earlier attempt"
-            if warnings:
-                earlier = msg.get("warnings")
-                msg["warnings"] = [*(earlier if isinstance(earlier, list) else ()), *warnings]
+            add_warnings(msg, warnings)
             show_result(ctx, text, warnings or (), began_s)
             msg["filename"] = locate(name) if has_setting else name
             return msg
@@ -544,14 +541,10 @@ class WriteTable(TableFileNode):
         return appends.deferring_rejection(ctx.parallel(receive, at_once=1))
 
 
-def _save_after(warnings: list[str], save: Callable[[], list[str]]) -> list[str]:
-    return warnings + save()
-
-
-def _with_documents(frame: Any, msg: Message, style: Style) -> tuple[Any, list[str]]:
-    """Return a table whose JSON columns from a database are ready for Parquet, and warnings."""
+def _with_documents(frame: Any, msg: Message, style: Style) -> Any:
+    """Return a table whose JSON columns from a database are ready for Parquet."""
     if style.format != "parquet" or "sql" not in msg:
-        return frame, []
+        return frame
     from vgd_kernel.features.tables.formats.json_documents import with_documents
 
     return with_documents(frame, msg)

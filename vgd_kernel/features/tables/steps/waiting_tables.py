@@ -49,7 +49,8 @@ class WaitingTables:
             try:
                 self._restore(record, inputs)
             except (ValueError, ImportError, PlatformError) as error:
-                ctx.log(f"A table that waited before the restart is lost: {error}", level="warn")
+                ctx.log(f"A table that waited before the restart is lost: {error}", level="error")
+                ctx.status("red", "ring", "a waiting table is lost")
 
     @contextlib.contextmanager
     def using(self, tables: Sequence[InputTable], arrival: InputTable) -> Iterator[None]:
@@ -110,9 +111,10 @@ class WaitingTables:
                 return
             case _:
                 return
-        if table.input not in inputs:
-            raise ValueError(f'"{table.input}" is no longer an input.')
-        self._matcher.tables.append(table)
+        if table.input in inputs:
+            self._matcher.tables.append(table)
+        else:
+            self._ctx.log(f'A waiting table was dropped: "{table.input}" is no longer an input.')
 
     def _startup_sources(self, table: InputTable) -> list[str]:
         """Return the sources of a table, if all of them start with the run."""

@@ -83,7 +83,7 @@ class PageNode(NodeWithCredentials):
             ctx.on_close(server.add_app(path, app, unguarded))  # it asks for the password itself
         except FlowError as error:  # not fatal: a test may run beside a live run
             ctx.status("red", "ring", error.seen)
-            ctx.log(f"The page is unavailable: {error}", level="warn")
+            ctx.log(f"The page is unavailable: {error}", level="error")
             return
         ctx.offer(PAGE_KEY, lambda: key)
         if server.detour:
