@@ -49,10 +49,7 @@ def test_a_chart_names_lines_and_split_rows_have_none(tmp_path):
     split.group_rows(total=col("fare").sum())
     with flow.run(keep_data=True) as run:
         run.wait(60)
-        assert (
-            '"x" in row 4 is not a number'
-            in run.output("chart")["layout"]["title"]["subtitle"]["text"]
-        )
+        assert any('"x" in row 4 instead of a number' in each.text for each in run.logs())
         assert any('"x" in row 5 instead of a number' in each.text for each in run.logs())
 
 

@@ -1,5 +1,6 @@
 """A value that cannot be read fails the step that needs it, and each remedy works."""
 
+import re
 from pathlib import Path
 
 import openpyxl
@@ -223,11 +224,74 @@ def freight(**options):
         lambda rows: rows.window("running sum", "amount"),
         lambda rows: rows.plot(kind="bar", x="order", y="amount", summary="sum"),
         lambda rows: rows.sql("SELECT sum(amount) FROM payload"),
+        lambda rows: rows.unpivot(["amount", "units"], index="order").group_rows(
+            "variable", total=col("value").sum()
+        ),
+        lambda rows: rows.group_rows(x=col("amount").mean()),
+        lambda rows: rows.add_column(x=col("amount").median()),
+        lambda rows: rows.add_column(k="a").add_column(x=col("amount").mean().over("k")),
+        lambda rows: rows.add_column(k="a").plot(kind="bar", x="k", y="amount", summary="mean"),
     ],
 )
-def test_a_sum_of_merged_numbers_fails(step):
+def test_a_sum_or_average_of_merged_numbers_fails(step):
     text = failure(step(freight()))
-    assert 'again in row 3. To count each number once, set merged_once=["amount"]' in text
+    assert re.search(r'again in row \d. To count each number once, set merged_once=."amount"', text)
+
+
+@pytest.mark.exhaustive
+def test_a_report_with_a_total_of_merged_numbers_is_not_written():
+    def run(**options):
+        rows = freight(**options)
+        sections = rows.flow.gather(rows, rows.select_columns("order"))
+        sections.report("R", totals=["amount"]).flow.run(wait=True).stop()
+
+    with pytest.raises(FlowError, match="count again in row 3"):
+        run()
+    assert not Path("r.report.html").exists()
+    run(merged_once=["amount"])
+    assert ">15<" in Path("r.report.html").read_text()
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("kind", ["line", "scatter"])
+def test_a_chart_leaves_out_no_point(kind):
+    assert '"1200 (est)" in row 3' in failure(reading(COSTS).plot(kind, x="site", y="amount"))
+
+
+@pytest.mark.exhaustive
+def test_cells_that_are_emptied_by_consent_are_logged_but_reach_no_report(is_streamed):
+    converted = reading(COSTS).clean_table(rule.to_number("amount"))
+    typed = reading(COSTS, types={"amount": float}, on_misfit="warn")
+    for rows in (converted, typed):
+        assert "1200 (est)" in "".join(warnings_of(rows.report("R")))
+        assert "1200 (est)" not in Path("r.report.html").read_text()
+        assert [type(each) for each in rows.output(message=True)["warnings"]] == [str]
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("rows", [[["=1", "=2"], ["b", 5]], [["b", 5], ["=1", "=2"]]])
+def test_a_row_of_only_uncalculated_formulas_is_not_lost(rows):
+    table = workbook(["site", "amount"], ["a", 1], *rows)
+    assert len(table.output()) == 3
+    assert "Open and save the workbook" in failure(table.group_rows(total=TOTAL))
+
+
+@pytest.mark.exhaustive
+def test_units_from_cell_formats_are_not_added_up():
+    def weights(sheet):
+        sheet["B2"].number_format, sheet["B3"].number_format = '0 "kg"', '0 "t"'
+
+    rows = ["site", "amount"], ["a", 10], ["b", 2]
+    assert '"10 kg"' in failure(workbook(*rows, edit=weights).group_rows(total=TOTAL))
+    assert total(workbook(*rows, edit=weights, on_misfit="warn")) == 12
+
+
+@pytest.mark.exhaustive
+def test_the_files_of_one_read_get_one_spelling_of_a_name(is_streamed):
+    for at, text in enumerate(["site,n\na,1\n", "site,amount\nb,2\n", "Site,Amount\nc,4\n"]):
+        Path(f"{at}.csv").write_text(text)
+    rows = Flow().read_table("*.csv", join_columns=True)
+    assert (list(rows.output()), total(rows)) == (["site", "n", "amount"], 6)
 
 
 @pytest.mark.exhaustive
@@ -236,6 +300,14 @@ def test_merged_numbers_may_be_keys_or_rates_or_be_counted_once():
     assert total(freight(types={"amount": "number"})) == 25
     assert total(freight().unique_rows("order")) == 15
     assert total(freight().add_column(amount=col("amount") * col("units"))) == 55
+    means = freight().group_rows("order", x=col("amount").mean())
+    assert means.output()["x"].tolist() == [10, 5]
+    long = (
+        freight()
+        .unpivot(["amount", "units"], index="order")
+        .filter_rows(col("variable") == "units")
+    )
+    assert total(long.add_column(amount=col("value"))) == 6
     orders = freight().group_rows("order", n=col("units").sum())
     assert (orders.output()["n"].tolist(), warnings_of(orders)) == ([5, 1], [])
 

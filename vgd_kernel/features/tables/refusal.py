@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 SHOWN_ROWS = 10_000
 """The number of refused rows that the data panel shows."""
 
-_RECORDED_ROWS = 20
+RECORDED_ROWS = 20
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,13 +75,15 @@ class RefusalError(TableError):
         super().__init__(" ".join([text, *map(str, remedies)]), field=field)
         self.remedies, self.rows, self.is_second = remedies, rows, is_second
         self.jumps: Jumps = (*current_jumps(), (), ())[is_second]
-        self.bad_rows = rows and replace(rows, table=rows.table.head(_RECORDED_ROWS))
+        self.bad_rows = rows and replace(rows, table=rows.table.head(RECORDED_ROWS))
 
 
-def refused_rows(frame: pd.DataFrame, column: str, mask: Any) -> BadRows | None:
-    """Return the rows in a boolean array, for a `RefusalError`; ``column`` may be empty."""
+def refused_rows(
+    frame: pd.DataFrame, column: str, mask: Any, most: int = SHOWN_ROWS
+) -> BadRows | None:
+    """Return the rows in a boolean array, for an error; ``column`` may be empty."""
     places = mask.nonzero()[0]
-    rows = frame.take(places[:SHOWN_ROWS])
+    rows = frame.take(places[:most])
     if frame.index.dtype.kind not in "iu":
-        rows = rows.set_axis(places[:SHOWN_ROWS])
+        rows = rows.set_axis(places[:most])
     return BadRows(rows, column, len(places)) if len(places) else None

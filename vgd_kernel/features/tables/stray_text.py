@@ -62,7 +62,7 @@ async def require_unmerged(
 
         frame, lowercase = msg["payload"], await asyncio.to_thread(summed)
         names = [name for name in frame.columns if str(name).lower() in lowercase]
-        await asyncio.to_thread(check_column_sums, frame, gaps, names, [])
+        await asyncio.to_thread(check_column_sums, frame, gaps, names)
 
 
 async def with_numbers(ctx: Context, msg: Message, frame: Any, names: Sequence[str]) -> Any:

@@ -117,13 +117,12 @@ def test_what_does_not_suit_is_said_at_its_field(
     assert error.value.field == field
 
 
-def test_a_text_among_the_numbers_is_named_in_a_line_and_fails_a_sum() -> None:
+def test_a_text_among_the_numbers_fails_a_line_and_a_sum() -> None:
     table = pd.DataFrame({"day": ["Mon", "Tue", "Wed"], "sold": [1, "<b>", 3]})
     with pytest.raises(RefusalError, match='"<b>" in row 2'):
         figure(table, xColumn="day", yColumns="sold", summary="sum")
-    drawn = figure(table, xColumn="day", yColumns="sold")
-    assert drawn["data"][0]["y"][::2] == [1, 3]
-    assert '"&lt;b>" in row 2' in drawn["layout"]["title"]["subtitle"]["text"]
+    with pytest.raises(RefusalError, match='"<b>" in row 2'):
+        figure(table, xColumn="day", yColumns="sold")
 
 
 @pytest.mark.parametrize("shape", [list, pd.DataFrame])

@@ -262,7 +262,7 @@ def test_empty_outer_columns_of_a_file_without_a_header_can_be_kept():
     assert read_table(data, Options(header_row=0, keeps_types=True)).frame.shape == (2, 4)
 
 
-def test_different_units_of_files_and_sheets_are_reported(is_streamed):
+def test_different_units_of_files_and_sheets_are_refused(is_streamed):
     book = openpyxl.Workbook()
     for unit in ("kWh", "MWh"):
         Path(f"{unit}.csv").write_text(f"meter,used\n,{unit}\nA,1.5\nB,2.5\n")
@@ -271,8 +271,11 @@ def test_different_units_of_files_and_sheets_are_reported(is_streamed):
         sheet.append(["A", 1.5])
         sheet["B2"].number_format = f'0.0 "{unit}"'
     book.save("in.xlsx")
-    for node in (Flow().read_table("*.csv"), Flow().read_table("in.xlsx", sheet="*")):
-        assert "but only its numbers were read" in outcome(node)[1]
+    for path, sheet in (("*.csv", ""), ("in.xlsx", "*")):
+        with pytest.raises(FlowError, match=r'"used" is .Wh in .* and .Wh in .*on_misfit="warn"'):
+            Flow().read_table(path, sheet=sheet).output()
+        node = Flow().read_table(path, sheet=sheet, on_misfit="warn")
+        assert "only its numbers were read" in outcome(node)[1]
 
 
 def test_a_month_among_compact_dates_is_reported():

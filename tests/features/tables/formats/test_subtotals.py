@@ -206,6 +206,8 @@ def test_skipping_the_total_is_not_advised_if_the_rows_hold_it_twice():
         read(text)
 
     assert [remedy.code for remedy in caught.value.remedies] == ["footer_rows=0"]
+    assert ["twice the skipped total" in x for x in read(text, footer_rows=1).warnings] == [True]
+    assert read(text.replace("42", "84"), footer_rows=1).warnings == []
 
 
 JOURNAL = "account,debit,units\nBank,50,{0}\nFees,{0},50\nRent,20,{0}\nBank,{0},20\n"

@@ -172,3 +172,45 @@ def test_such_a_sum_is_not_exported_to_pandas():
         REFUSED["steps between"](join(name="budgets")).flow.to_python("pandas")
 
     assert "def " in SILENT["remedy"](join()).flow.to_python("pandas")
+
+
+def exported(step):
+    """Return the script of a day on which every row has a match, and bring back the gaps."""
+    Path("budget.csv").write_text(BUDGET + "3,east,1\n3,west,2\n")
+    script = step.flow.to_python("pandas").replace(".show()", "")
+    exec(script, {"__name__": "__main__"})
+    Path("budget.csv").write_text(BUDGET)
+    return script
+
+
+def from_file(table, how):
+    Path("regions.csv").write_text("shop,region\nwest,a\neast,b\n")
+    return table.join_tables(table.flow.read_table("regions.csv"), on="shop", how=how)
+
+
+IN_SCRIPTS = REFUSED | {
+    "lookup between": lambda x: by_quarter(from_file(with_gap(x.sort_rows("shop")), "left")),
+    "inner join between": lambda x: by_quarter(from_file(x.sort_rows("shop"), "inner"), GAP),
+}
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize(
+    ("name", "how"), [*((x, "left") for x in IN_SCRIPTS), ("group", "right"), ("group", "outer")]
+)
+def test_an_exported_script_refuses_such_a_sum_on_a_later_day(name, how):
+    script = exported(IN_SCRIPTS[name](join(how)))
+
+    with pytest.raises(ValueError, match="only because rows have no match"):
+        exec(script, {"__name__": "__main__"})
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("name", SILENT)
+def test_an_exported_script_computes_the_other_sums(name, capsys):
+    script = exported(SILENT[name](join()))
+
+    exec(script, {"__name__": "__main__"})
+
+    assert "lacks_match" not in capsys.readouterr().out
+    assert ("lacks_match" in script) == ("expect_matches" in script)

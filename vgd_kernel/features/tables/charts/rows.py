@@ -107,10 +107,10 @@ def figure_of(value: Any, chart: Chart) -> tuple[Json, int]:
     return empty_figure(chart), 0
 
 
-def sums_of(frame: pd.DataFrame, chart: Chart) -> tuple[list[str], list[str]]:
-    """Return the columns that a chart adds up, and those that it groups them by."""
+def aggregates_of(frame: pd.DataFrame, chart: Chart) -> tuple[list[str], list[str], str]:
+    """Return the columns that a chart aggregates, its keys, and its aggregation, if any."""
     chart = _prepared(_with_numbers(frame, chart)[0], chart)[1]
-    return _measures(chart) if chart.summary == "sum" else [], _keys(chart)
+    return _measures(chart), _keys(chart), chart.summary
 
 
 def _is_due_to_no_rows(error: ExpressionError, value: Any) -> bool:
@@ -169,20 +169,18 @@ def _conversions(table: Table, chart: Chart) -> dict[str, str]:
     """Return the code of the measures that are text, as numbers.
 
     Raises:
-        RefusalError: The chart combines rows, and a cell cannot be read.
+        RefusalError: A cell cannot be read.
     """
     frame = table.frame
     if frame is None or chart.summary == "count" or not frame.columns.is_unique:
         return {}
-    if chart.kind in ("line", "scatter") and not chart.summary:  # only that point is missing
-        table = replace(table, strays="warn")
     names = [name for name in _measures(chart) if name in frame and table.kind(name) == "text"]
     names = [name for name in names if looks_like_numbers(table, name)]
     return {name: numbers(table, name, "yColumns") for name in names}
 
 
 def _with_numbers(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, list[str]]:
-    """Return the table with its measures parsed as numbers, and warnings about bad cells."""
+    """Return the table with its measures parsed as numbers, and any warnings."""
     table = Table("table", frame)
     if codes := _conversions(table, chart):
         frame = evaluate(table.assign(codes), {table.name: frame})

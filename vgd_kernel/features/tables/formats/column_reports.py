@@ -37,7 +37,7 @@ from vgd_kernel.features.tables.pandas_helpers.notation import (
 from vgd_kernel.features.tables.refusal import Remedy
 from vgd_kernel.features.tables.steps.columns import DOUBTFUL_YEARS, TWO_DIGIT_YEARS
 from vgd_kernel.features.tables.steps.table import literal
-from vgd_kernel.features.tables.steps.warned_cells import WarnedCells, note_cells
+from vgd_kernel.features.tables.steps.warned_cells import Accepted, WarnedCells, note_cells
 from vgd_kernel.model.errors import BadRows
 
 _NAMED_COLUMNS = 5
@@ -185,6 +185,7 @@ def _report_emptied_cells(
             parts.append(f"others in {listed(others)}")
         reading.warnings.append(f"{total:,} cells were left empty: {'; '.join(parts)}.")
     if total:
+        reading.warnings[-1] = Accepted(reading.warnings[-1])
         _note_misfits(reading.warnings[-1], losses, cells)
 
 

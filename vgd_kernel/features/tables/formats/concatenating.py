@@ -13,6 +13,7 @@ import pyarrow as pa
 
 from vgd_kernel.features.tables.formats.dates import GUESSED_ZONE, MIXED_ZONES, align_zones
 from vgd_kernel.features.tables.formats.files import convert_columns
+from vgd_kernel.features.tables.formats.misfits import report_misfit
 from vgd_kernel.features.tables.formats.options import (
     FilePart,
     Options,
@@ -92,7 +93,8 @@ def joined(parts: list[Part], options: Options) -> Reading:
     combined.notes += _untyped_columns(combined, names, options)
     combined.warnings = _by_file([(source.label, part.warnings) for source, part in files])
     combined.warnings += [f"Column {quoted(name)} {MIXED_ZONES}." for name in without_zone]
-    combined.warnings += [*_mixed_notations(parts), *absent, *_unit_warnings(parts), *clashes]
+    combined.warnings += [*_mixed_notations(parts), *absent, *clashes]
+    _report_units(parts, combined, options)
     combined.warnings[:0] = first.warnings
     if len(parts) > 1:
         _report_common_types(combined, parts, frames)
@@ -135,15 +137,15 @@ def _file_part(source: Source, part: Reading, row_count: int) -> FilePart:
 
 
 def _completed_frames(parts: list[Part], options: Options) -> tuple[list[pd.DataFrame], list[str]]:
-    """Return each table with the first one's names and the columns from its path, and warnings."""
+    """Return the tables with one spelling per name and their paths' columns, and warnings."""
     first = parts[0][0]
     names = list(parts[0][1].frame.columns)
-    spellings = {folded(name): name for name in names}
+    spellings = column_labels(parts)
     frames, clashes = [], dict[str, str]()
     for source, part in parts:
         frame = part.frame
         if parts[1:] and len({folded(name) for name in frame.columns}) == len(frame.columns):
-            frame = frame.rename(columns=lambda name: spellings.get(folded(name), name))
+            frame = frame.rename(columns=lambda x: x if x in names else spellings[folded(x)])
         if set(frame.columns) != set(names) and not options.joins_columns:
             raise _column_mismatch(source, list(frame.columns), first, names)
         for key, value in source.constants:
@@ -212,14 +214,11 @@ def _mixed_notations(parts: list[Part]) -> Iterator[str]:
             )
 
 
-def _unit_warnings(parts: list[Part]) -> list[str]:
-    """Return a warning for each column whose numbers have different units in different files."""
-    spellings = column_labels(parts[:1])
-    return [
-        f"Column {quoted(spellings.get(name, name))} is {places(files)}, but only its "
-        "numbers were read."
-        for name, files in (_stated_units(parts) | mixed_units(parts, Options())).items()
-    ]
+def _report_units(parts: list[Part], combined: Reading, options: Options) -> None:
+    """Refuse the columns whose numbers have different units in different files."""
+    for name, files in (_stated_units(parts) | mixed_units(parts, Options())).items():
+        seen = f"Column {quoted(column_labels(parts).get(name, name))} is {places(files)}"
+        report_misfit(combined, options, seen, "only its numbers were read", lambda: None)
 
 
 def _stated_units(parts: list[Part]) -> dict[str, dict[str, str]]:
@@ -266,9 +265,9 @@ def _by_file(remarks: list[tuple[str, list[str]]]) -> list[str]:
             groups.setdefault(pattern_of(text), []).append((file, text))
     lines = []
     for (file, text), *others in groups.values():
-        lines.append(f"{file}: {text}")
-        if more_files := [name for name in dict(others) if name != file]:
-            lines[-1] += f" Likewise in {listed(more_files)}."
+        more_files = [name for name in dict(others) if name != file]
+        likewise = f" Likewise in {listed(more_files)}." if more_files else ""
+        lines.append(type(text)(f"{file}: {text}{likewise}"))  # it may be `Accepted`
         lines += [f"{file}: {other}" for name, other in others if name == file]
     return lines
 

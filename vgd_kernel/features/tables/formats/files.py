@@ -35,7 +35,11 @@ from vgd_kernel.features.tables.formats.options import (
 )
 from vgd_kernel.features.tables.formats.sources import Source, suffix_of
 from vgd_kernel.features.tables.formats.subtotals import skip_subtotals
-from vgd_kernel.features.tables.formats.totals import confirm_total, kept_total_warnings
+from vgd_kernel.features.tables.formats.totals import (
+    confirm_total,
+    kept_total_warnings,
+    skipped_total_warnings,
+)
 from vgd_kernel.features.tables.pandas_helpers.arrow_columns import (
     PLAIN_TYPES,
     from_arrow,
@@ -112,6 +116,8 @@ def read_file(source: Source, options: Options) -> Reading:
         reading.spreadsheet_rows = cells.spreadsheet_rows
         if cells.total is None and options.footer_rows is None:
             reading.warnings += kept_total_warnings(cells, typed, reading)
+        elif options.footer_rows and not options.is_footer_guessed:
+            reading.warnings += skipped_total_warnings(cells, typed, options, reading)
     reading.frame = typed_frame(cells, typed, options, reading)
     return reading
 

@@ -56,18 +56,24 @@ def summed_runs(cells: pd.DataFrame, totals: pd.DataFrame) -> Any:
         yield starts[np.maximum(starts.searchsorted(at) - 1, 0)]
 
 
-def check_totals(cells: pd.DataFrame, totals: pd.DataFrame) -> pd.DataFrame:
-    """Add to the candidates of `total_labels` whether each ``adds_up``, or ``is_wrong``."""
-    at, size = totals.index.to_numpy(), len(cells)
-    is_data = ~cells.index.isin(at)
-    numbers = np.full((2, size, cells.shape[1]), np.nan)  # with a decimal point, and with a comma
+def summed_numbers(cells: pd.DataFrame, total_rows: Any) -> Any:
+    """Return the columns that the totals fill as floats, by decimal separator, row and column."""
+    numbers = np.full((2, *cells.shape), np.nan)
     for place, (_, column) in enumerate(cells.items()):
-        for reading, decimal in enumerate(".," if column.iloc[at].count() else ""):
+        for reading, decimal in enumerate(".," if column.iloc[total_rows].count() else ""):
             texts = number_text(column, decimal)
             is_number = texts.str.fullmatch(r"-?[0-9]*\.?[0-9]+(?:[eE][-+]?[0-9]+)?")
             numbers[reading, :, place] = texts.where(is_number).astype("float64")
+    return numbers
+
+
+def check_totals(cells: pd.DataFrame, totals: pd.DataFrame) -> pd.DataFrame:
+    """Add to the candidates of `total_labels` whether each ``adds_up``, or ``is_wrong``."""
+    at, size = totals.index.to_numpy(), len(cells)
+    is_data, numbers = ~cells.index.isin(at), summed_numbers(cells, at)
     own = numbers[:, at]
     has_number = np.isfinite(own).any(axis=0)
+    # The sum and the length of any run are differences of these running totals.
     data = np.where(np.isfinite(numbers) & is_data[:, None], numbers, 0)
     sums = np.pad(data.cumsum(axis=1), ((0, 0), (1, 0), (0, 0)))
     counts = np.append(0, is_data.cumsum())
@@ -82,6 +88,7 @@ def check_totals(cells: pd.DataFrame, totals: pd.DataFrame) -> pd.DataFrame:
         fits |= is_known & (is_sum & (own != 0)).any(axis=(0, 2))
         of_one = of_one | (fits & (counts[end] - counts[start] == 1))
         of_several = of_several | (fits & (counts[end] - counts[start] > 1))
+    # A row may equal its neighbor by chance, so a run of one row needs further evidence.
     fitting = pd.Series(of_several | (of_one & (is_sure | of_several.any())), totals.index)
     is_total = fitting.groupby(totals["label"]).transform("mean") >= 0.5  # else it fits by chance
     is_last = (at == size - 1) & (is_sure | (is_known & (fitting & is_total).any()))

@@ -11,7 +11,7 @@ import pyarrow.compute as pc
 
 from vgd_kernel.features.tables.formats.cells import Cells, column_of, text_of
 from vgd_kernel.features.tables.formats.column_readers import TypedColumn, type_column
-from vgd_kernel.features.tables.formats.layout import filled, footer_advice, is_plain_label
+from vgd_kernel.features.tables.formats.layout import Row, filled, footer_advice, is_plain_label
 from vgd_kernel.features.tables.formats.numbers import count, matches
 from vgd_kernel.features.tables.formats.options import (
     Options,
@@ -29,6 +29,7 @@ _DURATION = pa.duration("us")
 _MULTIPLES = {2: "twice", 3: "three times"}
 """How often the rows of a pivot table with one or two levels of subtotals count each value."""
 
+_UNLABELED = "so they seem to include subtotals that are not labeled as such."
 _STATISTIC = r"(?i)^\W*(?:min|max|count|median|std|average|mean|number|anzahl)"
 
 
@@ -44,18 +45,25 @@ def confirm_total(
     assert cells.total is not None, "the label was found in it"
     if label in cells.categories:
         return False
-    verdicts = _adds_up(cells, typed, label, options)
+    row = cells.total[1]
+    verdicts = _adds_up(row, cells, typed, options)
     matching = [name for name in verdicts if verdicts[name]]
     differing = [name for name in verdicts if not verdicts[name]]
     if not matching:
         if differing and options.checks_totals and is_plain_label(label) and re.match(TOTAL, label):
-            rows = file_rows({number: cells.total[1]}, list(typed), count=1)
+            rows = file_rows({number: row}, list(typed), count=1)
             skip = int(reading.guesses["footerRows"])
             keep = 0 if reading.outline.last_subtotal else skip - 1
-            for factor, times in _MULTIPLES.items():
-                is_multiple = any(_adds_up(cells, typed, label, options, factor).values())
-                if is_multiple and len(cells.rows) > factor:  # else it may be their mean
-                    raise _repeated_total(number, label, times, rows, keep)
+            if times := _times(row, cells, typed, options):
+                code, fields = f"footer_rows={keep}", {"footerRows": str(keep)}
+                raise RefusalError(
+                    f"the rows add up to {times} the total in row {number} ({quoted(label)}), "
+                    f"{_UNLABELED} Remove those from the file, or filter out the subtotals and "
+                    "the total before you sum.",
+                    Remedy("Read all rows for filtering", code, fields),  # skipping cures nothing
+                    field="footerRows",
+                    rows=rows,
+                )
             raise wrong_total([number], label, rows, skip=skip, keep=keep)
         return False
     if not is_plain_label(label) and (differing or len(cells.rows) < 2):
@@ -90,16 +98,25 @@ def wrong_total(
     )
 
 
-def _repeated_total(line: int, label: str, times: str, rows: BadRows, keep: int) -> RefusalError:
-    """Return the refusal of rows that hold their total several times; skipping it cures nothing."""
-    return RefusalError(
-        f"the rows add up to {times} the total in row {line} ({quoted(label)}), so they seem to "
-        "include subtotals that are not labeled as such. Remove those from the file, or filter "
-        "out the subtotals and the total before you sum.",
-        Remedy("Read all rows for filtering", f"footer_rows={keep}", {"footerRows": str(keep)}),
-        field="footerRows",
-        rows=rows,
-    )
+def skipped_total_warnings(
+    cells: Cells, typed: dict[str, TypedColumn], options: Options, reading: Reading
+) -> list[str]:
+    """Warn if the rows hold a total several times, which the footer setting has skipped."""
+    row = next(iter(reading.outline.footer), None)
+    is_total = row and options.checks_totals and not reading.is_cut and re.match(TOTAL, _label(row))
+    if not (row and is_total and (times := _times(row, cells, typed, options))):
+        return []
+    return [f"The rows add up to {times} the skipped total, {_UNLABELED} Filter those out to sum."]
+
+
+def _times(row: Row, cells: Cells, typed: dict[str, TypedColumn], options: Options) -> str:
+    """Return "twice" or the like, if the rows add up to a multiple of a total, and not to it."""
+    if not any(_adds_up(row, cells, typed, options).values()):
+        for factor, times in _MULTIPLES.items():
+            is_multiple = any(_adds_up(row, cells, typed, options, factor).values())
+            if is_multiple and len(cells.rows) > factor:  # else it may be their mean
+                return times
+    return ""
 
 
 def kept_total_warnings(cells: Cells, typed: dict[str, TypedColumn], reading: Reading) -> list[str]:
@@ -128,7 +145,11 @@ def _withheld_label(cells: Cells) -> tuple[int, str]:
     """Return the withheld row's number and its first cell."""
     assert cells.total is not None, "the caller has checked this"
     number, row = cells.total
-    return number, text_of(row[filled(row)[0]]).strip()
+    return number, _label(row)
+
+
+def _label(row: Row) -> str:
+    return text_of(row[filled(row)[0]]).strip()
 
 
 def _labels(typed: dict[str, TypedColumn]) -> Any:
@@ -149,14 +170,14 @@ def _is_certain(cells: Cells, typed: dict[str, TypedColumn], label: str) -> bool
 
 
 def _adds_up(
-    cells: Cells, typed: dict[str, TypedColumn], label: str, options: Options, factor: int = 1
+    row: Row, cells: Cells, typed: dict[str, TypedColumn], options: Options, factor: int = 1
 ) -> dict[str, bool]:
-    """Return, per column, whether the withheld row times a factor is the column's sum or mean."""
-    assert cells.total is not None, "only then there is a question"
+    """Return, per column, whether a row times a factor is the column's sum or mean."""
+    label = _label(row)
     is_mean = bool(re.match(MEAN, label))
     tolerance = 1e-3 if is_plain_label(label) else 1e-6  # the rows may be rounded
     verdicts = {}
-    for cell, source in zip(cells.total[1], cells.columns, strict=False):
+    for cell, source in zip(row, cells.columns, strict=False):
         column = typed[source.name]
         if column.expected or column.remark:  # a spreadsheet's sum passes over texts
             column = type_column(source, replace(options, types={source.name: "number"}))

@@ -31,7 +31,7 @@ from vgd_kernel.features.tables.formats.options import (
     listed,
     quoted,
 )
-from vgd_kernel.features.tables.pandas_helpers.notation import UNCALCULATED, UNIT
+from vgd_kernel.features.tables.pandas_helpers.notation import UNCALCULATED
 from vgd_kernel.toolkit.python.libraries import import_failure
 
 MAX_CELLS = 50_000_000
@@ -134,6 +134,8 @@ def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
                 reading.irregularity = "it has cells merged across rows"
                 if looks_like_number(str(below[left])):
                     repeats.setdefault(left, set()).add(number)
+    if options.is_strict:
+        _keep_formula_rows(formulas, rows, header)
     cells = cells_of(rows, header, options, reading)
     if formulas:
         _mark_formulas(formulas, cells, rows, options, reading)
@@ -224,6 +226,18 @@ def _dropped_content(path: Path, sheet: str, area: Area) -> tuple[set[str], set[
     return marks, formulas
 
 
+def _keep_formula_rows(
+    formulas: set[tuple[int, int]], rows: list[list[Any]], header: Header
+) -> None:
+    """Fill the rows that have only formulas without a result, which would be skipped as empty."""
+    width = len(header.names)
+    own = [(row, at) for row, at in formulas if row > header.end and at < width]
+    rows += [[""] * width for _ in range(max(own, default=(0, 0))[0] - len(rows))]
+    for row, at in [(row, at) for row, at in own if not filled(rows[row - 1])]:
+        rows[row - 1] += [""] * (width - len(rows[row - 1]))
+        rows[row - 1][at] = UNCALCULATED
+
+
 def _mark_formulas(
     formulas: set[tuple[int, int]],
     cells: Cells,
@@ -238,13 +252,10 @@ def _mark_formulas(
         values = [UNCALCULATED if (row, at) in own else rows[row - 1][at] for row in cells.rows]
         cells.columns[at] = column_of(cells.columns[at].name, values)
         reading.irregularity = "it has formulas without a result"
-    # A row that has only such formulas looks empty, and so it was skipped.
-    has_lost_rows = any(row > len(rows) or not filled(rows[row - 1]) for row, _ in formulas)
-    is_marked = options.is_strict and not has_lost_rows
-    (reading.notes if is_marked else reading.warnings).append(
+    (reading.notes if options.is_strict else reading.warnings).append(
         "The sheet contains formulas that were never calculated, so their cells "
-        f"{f'show {UNCALCULATED}' if is_marked else 'are empty'}. Open and save the workbook in a "
-        "spreadsheet application."
+        f"{f'show {UNCALCULATED}' if options.is_strict else 'are empty'}. Open and save the "
+        "workbook in a spreadsheet application."
     )
 
 
@@ -274,8 +285,8 @@ def _restore(
                     continue
                 if isinstance(cell.value, int | float):
                     own = units.setdefault(cell.column_letter, set())
-                    own.update(symbols := _UNIT.findall(cell.number_format))
-                    if symbols:
+                    if symbols := _UNIT.findall(cell.number_format):
+                        own.add(symbols[0])
                         text = f"{cell.value:.15g} {symbols[0]}"
                         amounts.setdefault(cell.column_letter, []).append((row, at, text))
                 is_clock = isinstance(cell.value, datetime) and isinstance(row[at], time)
@@ -295,11 +306,15 @@ def _restore(
                     "it has error values, negative times, or leading zeros from cell formatting"
                 )
     for letter, own in units.items():
-        if len(own) > 1 and options.is_strict and all(re.fullmatch(UNIT, each) for each in own):
+        if len(own) > 1 and options.is_strict:
             for row, at, text in amounts[letter]:  # as text, they cannot be added up by mistake
                 row[at] = text
             own.clear()
-            reading.irregularity = "it has several currencies that come from cell formatting"
+            reading.irregularity = "it has several units that come from cell formatting"
+            reading.notes.append(
+                f"The sheet's column {letter} has several units, so it was read as text. For only "
+                'its numbers, set on_misfit="warn".'
+            )
     reading.warnings += [
         f"The sheet's column {letter} is formatted with several currencies or units, "
         f"{listed(sorted(own))}, but only its numbers were read. Put them in a column of their own."

@@ -12,7 +12,8 @@ from vgd_kernel.features.tables.formulas.conditions import Condition
 from vgd_kernel.features.tables.formulas.functions import is_empty
 from vgd_kernel.features.tables.formulas.values import Scope, Value
 from vgd_kernel.features.tables.preview import Arrival, FieldError, Preview
-from vgd_kernel.features.tables.steps.columns import bad_rows, read_number
+from vgd_kernel.features.tables.refusal import RECORDED_ROWS, refused_rows
+from vgd_kernel.features.tables.steps.columns import read_number
 from vgd_kernel.features.tables.steps.file_rows import row_name
 from vgd_kernel.features.tables.steps.frames import table_payload
 from vgd_kernel.features.tables.steps.handover import convert_payload
@@ -232,7 +233,7 @@ class CheckTable(TableStep):
         failed = {text: flags.to_numpy(bool) for text, flags in problems.items() if flags.any()}
         if not failed or table.frame is None:
             return
-        rows = bad_rows(table.frame, "", np.any(list(failed.values()), axis=0))
+        rows = refused_rows(table.frame, "", np.any(list(failed.values()), axis=0), RECORDED_ROWS)
         assert rows is not None, "a row has failed"
         details = "; ".join(
             f"{text} in {counted(flags.sum(), 'row')}" for text, flags in failed.items()

@@ -168,6 +168,14 @@ class PivotTable(TableStep):
     def _has_headings(self) -> bool:
         return bool(self.column or self.column_expression.strip())
 
+    @property
+    def _names_to(self) -> str:
+        return self.namesTo.strip() or "name"
+
+    @property
+    def _values_to(self) -> str:
+        return self.valuesTo.strip() or "value"
+
     def missing_setting(self) -> tuple[str, str] | None:
         if self.action == "pivot":
             advice = "Choose the column with the new headings."
@@ -178,7 +186,7 @@ class PivotTable(TableStep):
         if self.missing_setting():
             return []
         if self.action == "unpivot":
-            return [*self.rows, self.namesTo.strip() or "name"] if self.rows else []
+            return [*self.rows, self._names_to] if self.rows else []
         rows = [name for name in self.rows if name != self.column]
         return list(keys_of(rows, self.key_formulas, "rows"))
 
@@ -186,7 +194,7 @@ class PivotTable(TableStep):
         if self.missing_setting():
             return SameRows()
         if self.action == "unpivot":
-            return UnpivotedRows()
+            return UnpivotedRows(name_column=self._names_to, value_column=self._values_to)
         return GroupedRows(
             removes_rows=self.dropna,
             write_keys=self._write_keys,
@@ -223,7 +231,7 @@ class PivotTable(TableStep):
             yield self._unpivot(table, rows)
             if before is not None and table.frame is not None:
                 parts = [before[name] for name in self.columns or before if name not in rows]
-                name = self.valuesTo.strip() or "value"
+                name = self._values_to
                 table.warn(*type_warnings(name, parts, table.frame[name].dtype))
 
     def _cell(self) -> Aggregation | Formula:
@@ -310,7 +318,7 @@ class PivotTable(TableStep):
 
     def _unpivot(self, table: Table, rows: list[str]) -> str:
         columns = [name for name in table.need(self.columns, "columns") if name not in rows]
-        names, values = self.namesTo.strip() or "name", self.valuesTo.strip() or "value"
+        names, values = self._names_to, self._values_to
         present = [] if table.frame is None else list(table.frame.columns)
         staying = rows or [name for name in present if name not in columns]
         for field, name, taken in (("namesTo", names, staying), ("valuesTo", values, present)):

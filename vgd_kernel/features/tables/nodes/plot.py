@@ -12,11 +12,11 @@ from pydantic import Field
 from vgd_kernel.features.tables.charts.figure import MIME, Chart, Json, Kind, Summary
 from vgd_kernel.features.tables.charts.group_key import group_key
 from vgd_kernel.features.tables.charts.rows import (
+    aggregates_of,
     express_code,
     figure_of,
     guesses_of,
     plain_rows,
-    sums_of,
 )
 from vgd_kernel.features.tables.http_errors import warn_of_http_error
 from vgd_kernel.features.tables.preview import Arrival, Preview
@@ -208,6 +208,10 @@ class Plot(Node):
             raise ExpressionError("it plots a stream or a property other than the payload.")
         return express_code(tables[0], self._chart(tables[0].frame, key), result)
 
+    def aggregates(self, table: Any, key: str) -> tuple[list[str], list[str], str]:
+        """Return the columns that it aggregates in a table, its keys, and the aggregation."""
+        return aggregates_of(table, self._chart(table, key))
+
     def is_pure(self) -> bool:
         """Return whether it has no window, which collects the rows of earlier messages."""
         return not self.window
@@ -219,7 +223,7 @@ class Plot(Node):
     def _check_sums(self, table: Any, chart: Chart, gaps: Gaps) -> None:
         from vgd_kernel.features.tables.steps.join_gaps import check_column_sums  # imports pandas
 
-        check_column_sums(table, gaps, *sums_of(table, chart))
+        check_column_sums(table, gaps, *aggregates_of(table, chart))
 
     def start(self, ctx: Context) -> Receive:
         """Bind the property; rows of a window are state and survive a restart."""

@@ -39,6 +39,7 @@ from vgd_kernel.features.tables.steps.gap_notes import MERGED, note_output
 from vgd_kernel.features.tables.steps.handover import convert_payload, unseal_payload
 from vgd_kernel.features.tables.steps.planning import scan_or_read
 from vgd_kernel.features.tables.steps.sources import read_at_start
+from vgd_kernel.features.tables.steps.step import add_warnings
 from vgd_kernel.features.tables.steps.table import SOURCE_COLOR, PandasCode, Table, counted
 from vgd_kernel.features.tables.steps.type_fields import TYPE_LABELS, TypeOfColumn
 from vgd_kernel.features.tables.steps.warnings import show_result
@@ -619,8 +620,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
             msg["filename"] = reading.files[0] if "://" in name else filename
             msg[READ_FROM] = msg["filename"]
         msg.pop("warnings", None)
-        if reading.warnings:
-            msg["warnings"] = reading.warnings
+        add_warnings(msg, reading.warnings)
         return msg
 
     receive = ctx.parallel(work, at_once=1)

@@ -28,6 +28,8 @@ from vgd_kernel.features.tables.reports.parts import (
     unused_totals,
 )
 from vgd_kernel.features.tables.steps.current_submission import submission_of
+from vgd_kernel.features.tables.steps.file_rows import numbered_by
+from vgd_kernel.features.tables.steps.gap_notes import Gaps, received_gaps
 from vgd_kernel.features.tables.steps.step import ColumnNames
 from vgd_kernel.features.tables.steps.table import OUTPUT_COLOR, counted
 from vgd_kernel.features.tables.steps.warnings import summarize
@@ -56,6 +58,7 @@ from vgd_kernel.toolkit.runtime.path_templates import expand_path
 from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.security.guard import Reach, guard_of
 from vgd_kernel.toolkit.telemetry.events import REPORT_MIME
+from vgd_kernel.toolkit.values.row_numbers import jumps_of
 
 if TYPE_CHECKING:
     from vgd_kernel.features.tables.reports.column_roles import ColumnRoles
@@ -81,7 +84,8 @@ class Report(BucketNode, PageNode):
     A value that a *template* inserts with `{{name}}` is shown as it is, and not as Markdown.
     Sections are in the order of their nodes on the canvas, from top to bottom, unless the code sets
     `order`. A table gets the name of its node, or `topic`, as its title. Numbers, and tables of one
-    row of numbers, appear first. The `warnings` of *read table* are printed on the page.
+    row of numbers, appear first. The `warnings` of *read table* are printed on the page,
+    except for those about cells that a setting has allowed to be emptied.
     `msg.reset` clears all sections.
 
     Sums, counts and the columns that steps calculate with get thousands separators; keys, years and
@@ -375,6 +379,7 @@ class SectionCollector:
         if "reset" in msg:
             self._older, self._fresh = {}, {}
             return
+        gaps = received_gaps(self._ctx, msg) if self._node.totals else {}
         sender = str(msg.pop(SENDER, ""))
         if not self._is_failing or "error" in msg:  # a catch branch takes the failed one's place
             self._failed.pop(sender, None)
@@ -384,6 +389,8 @@ class SectionCollector:
             part = await asyncio.to_thread(
                 part_of, self._node, msg, sender, name, roles, is_for_file=True
             )
+            if gaps and hasattr(msg["payload"], "itertuples"):
+                await self._check_totals(part, msg, gaps)
             self._add(part, msg)
         wires = [id for id, _ in self._ctx.senders]
         silent = set(wires) - {part.sender for part in self._fresh.values()}
@@ -398,6 +405,18 @@ class SectionCollector:
             delay_s = self._node.wait if silent and not self._failed_node() else SETTLE_S
             self._timer = self._ctx.after(delay_s, self._end_wait, msg)
 
+    async def _check_totals(self, part: Part, msg: Message, gaps: Gaps) -> None:
+        """Refuse a total that a step would refuse, and hold back the page that lacks it."""
+        from vgd_kernel.features.tables.steps.join_gaps import check_column_sums  # imports pandas
+
+        names = part.summed_names or ()
+        try:
+            with numbered_by(jumps_of(part.sender, msg)):
+                await asyncio.to_thread(check_column_sums, msg["payload"], gaps, names)
+        except FlowError:
+            self._hold_back([part.sender], self._ctx.id, msg)
+            raise
+
     def _roles_of(self, sender: str, msg: Message) -> ColumnRoles | None:
         """Return the roles of a table's columns. A stream of numbers is spared the search."""
         if isinstance(msg.get("payload"), str | int | float):
@@ -410,10 +429,13 @@ class SectionCollector:
             return
         upstream = ctx.upstream()
         if senders := [id for id in upstream[ctx.id].senders if node in leading_to(upstream, id)]:
-            self._failed |= dict.fromkeys(senders, node)
-            self._is_failing = True
-            self._stop_timer()
-            self._timer = ctx.after(SETTLE_S, self._end_wait, {"_msgid": (msg or {}).get("_msgid")})
+            self._hold_back(senders, node, msg or {})
+
+    def _hold_back(self, senders: Sequence[str], failed: str, msg: Message) -> None:
+        self._failed |= dict.fromkeys(senders, failed)
+        self._is_failing = True
+        self._stop_timer()
+        self._timer = self._ctx.after(SETTLE_S, self._end_wait, {"_msgid": msg.get("_msgid")})
 
     def _failed_node(self) -> str:
         """Return a node of a batch that has failed or could not start, or an empty string."""

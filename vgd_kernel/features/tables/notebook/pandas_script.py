@@ -28,8 +28,8 @@ from vgd_kernel.features.tables.nodes.plot import Plot
 from vgd_kernel.features.tables.nodes.read_table import ReadTable
 from vgd_kernel.features.tables.nodes.write_table import WriteTable
 from vgd_kernel.features.tables.notebook.script_layout import PandasScript
+from vgd_kernel.features.tables.notebook.script_sums import SumChecks
 from vgd_kernel.features.tables.steps.frames import rows_code, to_frame
-from vgd_kernel.features.tables.steps.gap_notes import NEW_JOIN, Gaps
 from vgd_kernel.features.tables.steps.step import TableStep, inputs_of
 from vgd_kernel.features.tables.steps.table import PandasCode, Table, WritesPandas
 from vgd_kernel.model import FlowDocument, Registry
@@ -202,7 +202,7 @@ class _Script:
         self._parameters: list[str] = []
         self._shown: dict[str, str] = {}
         self._results: dict[str, None] = {}
-        self._gaps: list[tuple[Table, Gaps]] = []
+        self._sums = SumChecks(self._variable)
         self._workbooks: set[PurePath] = set()
         self._left_out: list[str] = []
         self._has_report = self._lacks_example = False
@@ -311,23 +311,16 @@ class _Script:
         if type(config) is ReadTable:
             code = config.to_pandas(tables, name, self._plan.configs_after(node.id))
         elif type(config) is Plot:
-            code = config.to_pandas(tables, name, group_key(node.id, self._plan.sender_configs))
+            key = group_key(node.id, self._plan.sender_configs)
+            code = config.to_pandas(tables, name, key)
+            self._lines += self._sums.before_chart(config, tables[0], key)
+        elif isinstance(config, TableStep):
+            return self._take(
+                node, *self._sums.checked(config, (node.id, node.label), tables, name)
+            )
         else:
             code = config.to_pandas(tables, name)
-        result = tables[0] if code.hands_on else Table(name, code.frame)
-        if isinstance(config, TableStep) and code.frame is not None and not code.hands_on:
-            self._check_sums(node, config, tables, result)
-        return self._take(node, code, result)
-
-    def _check_sums(
-        self, node: NodePlan, step: TableStep, tables: Sequence[Table], result: Table
-    ) -> None:
-        """Refuse a sum that is 0 for lack of a match, as a run does. The script cannot tell."""
-        gaps = [next((gap for x, gap in self._gaps if x is table), {}) for table in tables]
-        if any(gaps) or inputs_of(step).is_second:
-            _, after = step.compute_with_gaps([table.frame for table in tables], gaps)
-            own = node.id, node.label
-            self._gaps.append((result, {own if x == NEW_JOIN else x: after[x] for x in after}))
+        return self._take(node, code, tables[0] if code.hands_on else Table(name, code.frame))
 
     def _take(self, node: NodePlan, code: PandasCode, result: Table) -> Table:
         self._lines += code.lines
@@ -351,7 +344,8 @@ class _Script:
         return name
 
     def parts(self, name: str) -> PandasScript:
-        lines, signature, notes = list(self._lines), "", []
+        lines, signature, notes = self._sums.without_unused(self._lines), "", []
+        imports = self._imports | self._sums.imports
         if self._parameters:
             signature = f"{_slug(name)}({', '.join(self._parameters)})"
             if self._results:
@@ -364,7 +358,7 @@ class _Script:
             notes.append(_WITHOUT_PAGE)
         if self._left_out:
             notes.append(f"# Omitted (no pandas equivalent): {', '.join(self._left_out)}")
-        return PandasScript(name, lines, self._imports, signature, notes)
+        return PandasScript(name, lines, imports, signature, notes)
 
 
 def _result_name(node: NodePlan, tables: Sequence[Table]) -> str:

@@ -26,6 +26,16 @@ def window_groups(count: int, by: Any) -> Any:
     return group_numbers(pd.DataFrame({at: key.array for at, key in enumerate(by)}))
 
 
+def expect_matches(values: Any, by: Any, lacks_match: Any) -> None:
+    """Stop if a group has nothing to add up, because a join found no match for its rows."""
+    has_values = values.notna().groupby(window_groups(len(values), by)).transform("any")
+    if count := (lacks_match.reindex(values.index, fill_value=False) & ~has_values).sum():
+        raise ValueError(
+            f"A sum is 0 only because rows have no match in a join ({count:,} of them). Check its "
+            "keys and tables. To count these rows as 0, add fill_null(0) and export again."
+        )
+
+
 def window_keys(count: int, by: Any, order: Any, nulls_last: bool) -> Any:
     """Return each row's group (column 0) and sort keys, in order, with its position as index."""
     keys: Any = pd.DataFrame({0: window_groups(count, by)})

@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.tables.steps.warned_cells import accepted_warnings
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import MARKDOWN
 from vgd_kernel.toolkit.runtime.path_templates import expand_text_dates
@@ -108,6 +109,7 @@ def part_of(
     )
     warnings = msg.get("warnings")
     warnings = list(map(str, warnings)) if isinstance(warnings, list) else []
+    warnings = [warning for warning in warnings if warning not in accepted_warnings.copy()]
     content = table.frame if table else payload
     names = number_names(content, title, tiles) if node.formats or node.totals else None
     if tiles[0].figure and node.formats and (node.format_charts or node.workbook.strip()):

@@ -17,6 +17,7 @@ from zoneinfo import ZoneInfo
 
 from vgd_kernel.features.tables.pandas_helpers import functions
 from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.features.tables.refusal import RECORDED_ROWS, refused_rows
 from vgd_kernel.features.tables.steps.code_tree import columns_in
 from vgd_kernel.features.tables.steps.interpreter import evaluate
 from vgd_kernel.features.tables.steps.table import (
@@ -32,14 +33,12 @@ from vgd_kernel.features.tables.steps.unreadable import (
     require_values,
     warn_of_unclear_separator,
 )
-from vgd_kernel.features.tables.steps.warned_cells import cells
-from vgd_kernel.model.errors import BadRows
+from vgd_kernel.features.tables.steps.warned_cells import Accepted, cells
 from vgd_kernel.toolkit.units.times import zone_name
 
 if TYPE_CHECKING:
     import pandas as pd
 
-_BAD_ROWS = 20
 _NUMBER = re.compile(r"[-+]?(\d+\.?\d*|\.\d+|\d+,(\d{1,2}|\d{4,})|0,\d+)([eE][-+]?\d+)?", re.ASCII)
 """Accepts a decimal comma only where it cannot be a thousands separator."""
 
@@ -433,11 +432,12 @@ def converted(table: Table, name: str, code: str, noun: str, advice: str, field:
             f'Column "{name}" contains {places} instead of {noun}s. {advice}',
             field=field,
         )
-        error.bad_rows = bad_rows(table.frame, name, is_lost)
+        error.bad_rows = refused_rows(table.frame, name, is_lost, RECORDED_ROWS)
         raise error
     if lost:
         one, many = f"is not a {noun}; it counts", f"are not {noun}s; they count"
-        table.warn(f'Column "{name}": {places} {one if lost == 1 else many} as empty.')
+        text = f'Column "{name}": {places} {one if lost == 1 else many} as empty.'
+        table.warn(Accepted(text) if table.strays == "convert" else text)
     if noun == "duration" and (caveat := minutes_caveat(column)):
         table.warn(f'Column "{name}" {caveat}.')
     return code
@@ -466,17 +466,8 @@ def _type_error(table: Table, name: str, expected: str, advice: str, field: str)
     error = ColumnTypeError(
         f'Column "{name}" contains {seen} instead of {expected}. {advice}', field=field
     )
-    error.bad_rows = bad_rows(table.frame, name, column.notna().to_numpy())
+    error.bad_rows = refused_rows(table.frame, name, column.notna().to_numpy(), RECORDED_ROWS)
     return error
-
-
-def bad_rows(frame: pd.DataFrame, name: str, mask: Any) -> BadRows | None:
-    """Return the rows in a boolean mask, numbered as in `cells`."""
-    places = mask.nonzero()[0]
-    rows = frame.take(places[:_BAD_ROWS])
-    if frame.index.dtype.kind not in "iu":
-        rows = rows.set_axis(places[:_BAD_ROWS])
-    return BadRows(rows, name, len(places)) if len(places) else None
 
 
 class LongNumber(float):

@@ -5,7 +5,7 @@ empty because their row has no match. Each later step's generated code is analyz
 record, so steps need to declare nothing. Gaps in a column of one table are normal: a customer
 without orders has no amounts. Only a sum of values that are calculated from both tables fails.
 
-The rows that repeat a workbook's merged number are tracked likewise, to refuse sums of them.
+The rows that repeat a workbook's merged number are tracked likewise, to refuse sums and averages.
 
 The record travels outside the table and the message; see `gap_notes`. Without one, nothing is done.
 
@@ -40,7 +40,9 @@ from vgd_kernel.features.tables.steps.row_relations import (
     ChosenRows,
     GroupedRows,
     PairedRows,
+    RowRelation,
     SameRows,
+    UnpivotedRows,
 )
 from vgd_kernel.features.tables.steps.table import counted, kind_of, literal, quoted
 
@@ -50,6 +52,9 @@ if TYPE_CHECKING:
 
 FIRST, SECOND, BOTH = 1, 2, 3
 """The tables of a join that a column comes from, as bits."""
+
+CHOSEN = 4
+"""A further bit for values that a condition may leave empty."""
 
 
 class Followed(NamedTuple):
@@ -72,22 +77,32 @@ def follow(step: TableStep, values: Sequence[Any], gaps: Sequence[Gaps]) -> Foll
         RefusalError: A sum is 0 because of gaps.
     """
     relation = step.row_relation() if any(gaps) else None
-    if isinstance(relation, SameRows | ChosenRows | GroupedRows):
-        lines = _Lines(gaps[0])
+    if keeps_labels(relation):
+        lines = Lines(gaps[0])
         with observing_lines(step, lines.add):
             result = step.compute(*values)
         return Followed(result, lines.gaps, lines.may_fail)
     result = step.compute(*values)
-    result_gaps = _moved(step, values, result.frame, gaps) if relation else {}
+    result_gaps = moved_gaps(step, values, result.frame, gaps) if relation else {}
     return Followed(result, result_gaps)
 
 
-class _Lines:
-    """Updates the gaps after each line of a step's code. Rows must keep their index labels."""
+def keeps_labels(relation: RowRelation | None) -> bool:
+    """Return whether a step's rows keep their index labels until it groups them."""
+    return isinstance(relation, SameRows | ChosenRows | GroupedRows)
+
+
+class Lines:
+    """Updates the gaps after each line of a step that `keeps_labels`.
+
+    Attributes:
+        sums: The line, values and keys of each sum of all rows from both tables of a join.
+    """
 
     def __init__(self, gaps: Gaps) -> None:
         self.gaps = self._input_gaps = gaps
         self.may_fail = False
+        self.sums: list[tuple[str, ast.expr, list[ast.expr]]] = []
 
     def add(self, code: str, name: str, before: pd.DataFrame, after: pd.DataFrame) -> None:
         """Track a line of code that turns the table in the variable ``name`` into ``after``."""
@@ -106,9 +121,10 @@ class _Lines:
                 self.may_fail |= _Repeats(name, frame, columns).check_sums(code, join[1])
                 continue
             cells = _Cells(name, frame, columns)
-            for values, keys in _sums(code, name):
-                if cells.sides(values) == BOTH:
+            for values, keys in _aggregates(code, name, "sum"):
+                if (sides := cells.sides(values)) & BOTH == BOTH:
                     self.may_fail = True
+                    self.sums += [] if sides & CHOSEN else [(code, values, keys)]
                     count, mask = cells.empty_groups(values, keys)
                     if count:
                         inputs = self._input_gaps[join]
@@ -117,30 +133,39 @@ class _Lines:
 
 
 def check_column_sums(
-    frame: pd.DataFrame, gaps: Gaps, names: Sequence[str], keys: Sequence[str]
-) -> None:
-    """Raise `RefusalError` if gaps make a column's sum 0, for a node that writes no code."""
-    lines = _Lines(gaps)
+    frame: pd.DataFrame,
+    gaps: Gaps,
+    names: Sequence[str],
+    keys: Sequence[str] = (),
+    function: str = "sum",
+    *,
+    table: str = "table",
+) -> Lines:
+    """Raise `RefusalError` if gaps falsify a column's aggregate, for a node that writes no code."""
+    lines = Lines(gaps)
     for name in names:
-        code = f"summarize_groups(table, {literal(list(keys))}, sum={literal((name, 'sum'))})"
-        lines.check_sums(code, "table", frame)
+        code = f"summarize_groups({table}, {literal(list(keys))}, x={literal((name, function))})"
+        lines.check_sums(code, table, frame)
+    return lines
 
 
-def _sums(code: str, table: str) -> Iterator[tuple[ast.expr, list[ast.expr]]]:
-    """Yield the values and the group keys of each sum in a line."""
+def _aggregates(code: str, table: str, function: str) -> Iterator[tuple[ast.expr, list[ast.expr]]]:
+    """Yield the values and the group keys of each aggregate with some function in a line."""
 
     def column(name: Any) -> ast.expr:
         return ast.Subscript(ast.Name(table), ast.Constant(name))
 
-    for call in calls_in(code, "column_sum", "summary_by_row", "summarize_groups"):
+    for call in calls_in(code, f"column_{function}", "summary_by_row", "summarize_groups"):
         named = dict(named_arguments(call.keywords))
         match callee(call), call.args:
-            case ("column_sum", [values]) | ("summary_by_row", [values, ast.Constant("sum")]):
+            case "summary_by_row", [_, ast.Constant(other)] if other != function:
+                continue
+            case ("summary_by_row", [values, ast.Constant()]) | (_, [values]):
                 if "running" not in named:
                     yield values, getattr(named.get("by"), "elts", [])
             case "summarize_groups", [_, keys]:
-                for name, function, *_ in map(ast.literal_eval, named.values()):
-                    if function == "sum":
+                for name, other, *_ in map(ast.literal_eval, named.values()):
+                    if other == function:
                         yield column(name), [column(key) for key in ast.literal_eval(keys)]
 
 
@@ -196,6 +221,8 @@ class _Cells:
         match node:
             case ast.Subscript(ast.Name(), ast.Constant(str(name))) if name in self._columns:
                 return self._columns[name][0]
+            case ast.Call(ast.Attribute(own, "where" | "mask"), [_]) if sides := self.sides(own):
+                return sides | CHOSEN
         sides = 0
         for operand in _operands(node):
             sides |= self.sides(operand)
@@ -206,11 +233,14 @@ class _Cells:
         is_unmatched = self._unmatched(values)
         if not is_unmatched.any():
             return 0, is_unmatched
-        groups = np.asarray(window_groups(len(self._frame), [self._value(key) for key in keys]))
+        groups = self._groups(keys)
         is_filled = self._value(values).notna().to_numpy()
         value_counts = np.bincount(groups, weights=is_filled)
         mask = is_unmatched & (value_counts[groups] == 0)
         return len(np.unique(groups[mask])), mask
+
+    def _groups(self, keys: Sequence[ast.expr]) -> Any:
+        return np.asarray(window_groups(len(self._frame), [self._value(key) for key in keys]))
 
     def _value(self, node: ast.expr) -> Any:
         return evaluate(ast.unparse(node), {self._name: self._frame})
@@ -265,18 +295,26 @@ class _Repeats(_Cells):
     def _unmatched(self, node: ast.expr) -> Any:
         index = self._frame.index
         masks = [_unpacked(self._columns[name][1], index) for name in self._sources(node)]
-        values = pd.Series(self._value(node), index)
-        return np.any(masks, axis=0) & (values.notna() & ~values.isin([0])).to_numpy(bool)
+        return np.any(masks, axis=0) & pd.Series(self._value(node), index).notna().to_numpy()
 
     def check_sums(self, code: str, column: str) -> bool:
         """Refuse a line that adds up repeats of a workbook's column; return whether it might."""
-        operands = [values for values, _ in _sums(code, self._name)]
+        sums = [values for values, _ in _aggregates(code, self._name, "sum")]
         for call in calls_in(code, "over_window", "over_rows"):
             arguments = {ast.unparse(each) for each in (*call.args, *call.keywords)}
-            operands += [call] if arguments & {"'running sum'", "apply=running_sums"} else []
-        operands = list(filter(self.sides, operands))
-        for values in operands:
-            if (mask := self._unmatched(values)).any():
+            sums += [call] if arguments & {"'running sum'", "apply=running_sums"} else []
+        averages = [
+            *_aggregates(code, self._name, "mean"),
+            *_aggregates(code, self._name, "median"),
+        ]
+        operands = [x for x in (*((each, None) for each in sums), *averages) if self.sides(x[0])]
+        for node, keys in operands:
+            values = pd.Series(self._value(node), self._frame.index)
+            if keys is None:
+                matters = ~values.isin([0])
+            else:  # the average of one merged number is right
+                matters = values.groupby(self._groups(keys)).transform("nunique") > 1
+            if (mask := self._unmatched(node) & matters.to_numpy(bool)).any():
                 raise _merged_refusal(column, self._frame, mask)
         return bool(operands)
 
@@ -287,8 +325,8 @@ def _merged_refusal(name: str, frame: pd.DataFrame, mask: Any) -> RefusalError:
     more = f" and {rows.count - 1:,} more" if rows.count > 1 else ""
     once, types = {"mergedOnce": [name]}, {"types": [{"column": name, "type": "number"}]}
     return RefusalError(
-        f'Column "{name}" has cells that are merged across rows, so a sum would count their '
-        f"numbers again in {row_name(rows.table.index[0])}{more}.",
+        f'Column "{name}" has cells that are merged across rows, so their numbers would count '
+        f"again in {row_name(rows.table.index[0])}{more}.",
         Remedy("Count each number once", f"merged_once={literal([name])}", once, "read table"),
         Remedy("Count it in every row", f"types={literal({name: 'number'})}", types, "read table"),
         field="",
@@ -318,7 +356,7 @@ def _unpacked(rows: bytes | None, labels: pd.Index[Any]) -> Any:
     return bits.take(labels.to_numpy("int64"), mode="clip")
 
 
-def _moved(
+def moved_gaps(
     step: TableStep, values: Sequence[Any], result: pd.DataFrame, gaps: Sequence[Gaps]
 ) -> Gaps:
     """Return the gaps after a step that gives its rows new labels, such as a further join."""
@@ -329,7 +367,7 @@ def _moved(
     keeps_positions = keeps_rows and len(result) == len(inputs[0])  # which saves joining again
     moved: Gaps = {}
     for at, own_gaps in enumerate(gaps):
-        if not (own_gaps and names[at]):
+        if not (own_gaps and (names[at] or isinstance(relation, UnpivotedRows))):
             continue
         is_in_place = keeps_positions and at == 0
         sources = np.arange(len(result)) if is_in_place else links()[at].rows
@@ -337,9 +375,14 @@ def _moved(
         for join, columns in own_gaps.items():
             new_columns = moved.setdefault(join, {})
             for name, (sides, rows) in columns.items():
-                if (new_name := names[at].get(name)) is not None:
+                new_name, own_move = names[at].get(name), move
+                if new_name is None and isinstance(relation, UnpivotedRows) and join[0] == MERGED:
+                    own = np.where(result[relation.name_column].isin([name]), sources, NO_ROW)
+                    new_name = relation.value_column
+                    own_move = cache(partial(_moved_rows, inputs[at].index, own, result.index))
+                if new_name is not None:
                     appended_to = new_columns.get(new_name, (sides, b""))[1]
-                    new_columns[new_name] = sides, move(rows, appended_to)
+                    new_columns[new_name] = sides, own_move(rows, appended_to)
     return moved
 
 

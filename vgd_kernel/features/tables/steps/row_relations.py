@@ -44,8 +44,12 @@ class RepeatedRows(RowRelation):
     """A row becomes several, which keep the values of the columns that the step does not read."""
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
 class UnpivotedRows(RowRelation):
     """All rows are repeated in their order, once for each of some columns."""
+
+    name_column: str
+    value_column: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -42,6 +42,7 @@ from vgd_kernel.features.tables.steps.table import (
     dropped_text,
     literal,
 )
+from vgd_kernel.features.tables.steps.warned_cells import Accepted, accepted_warnings
 from vgd_kernel.features.tables.steps.warnings import show_result
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.errors import ExpressionError
@@ -436,9 +437,10 @@ class _Keys(TableStep):
 def add_warnings(msg: Message, warnings: Any) -> None:
     """Add a list of warnings to those that a message carries; a report shows them."""
     if warnings and isinstance(warnings, list):
+        accepted_warnings.extend(each for each in warnings if isinstance(each, Accepted))
         earlier = msg.get("warnings")
         earlier = earlier if isinstance(earlier, list) else []
-        msg["warnings"] = [*earlier, *(warning for warning in warnings if warning not in earlier)]
+        msg["warnings"] = [*earlier, *(str(each) for each in warnings if each not in earlier)]
 
 
 def plain_table(frame: pd.DataFrame) -> pd.DataFrame:

@@ -5,6 +5,7 @@ Nothing is collected in a run. `inspection.warned_rows` repeats a step to find t
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -16,6 +17,16 @@ if TYPE_CHECKING:
     import pandas as pd
 
 _NAMED_CELLS = 3
+
+
+class Accepted(str):
+    """A warning about cells that the step's settings let it empty. It reaches no report."""
+
+    __slots__ = ()
+
+
+accepted_warnings: deque[str] = deque(maxlen=1000)
+"""The latest ones. A message has them as plain strings, for the data panel and other processes."""
 
 
 class WarnedCells(NamedTuple):

@@ -101,12 +101,13 @@ def test_each_cell_of_a_shared_formula_has_its_own_references():
     assert results() == [None, STORED, None, None]
 
 
-def test_the_reader_warns_of_a_removed_result():
+def test_the_reader_marks_a_removed_result():
     save(["=Fixed", "=Data!B2", "=Fixed"])
     rewrite("xl/worksheets/sheet1.xml", b"<f>Data", b'<f aca="false">Data')  # as by LibreOffice
     written("b.xlsx", ROWS, sheet="Data")
-    reading = read_table("b.xlsx", Options(sheet="Front", cell_range="A1:A3"))
-    assert any("never calculated" in warning for warning in reading.warnings)
+    reading = read_table("b.xlsx", Options(sheet="Front", cell_range="A1:A3", is_strict=True))
+    assert any("never calculated" in note for note in reading.notes)
+    assert "#UNCALCULATED!" in reading.frame.to_numpy()
 
 
 def test_a_calculated_reference_keeps_its_result_with_a_warning():
