@@ -114,6 +114,7 @@ def test_nothing_is_removed_after_an_incomplete_read(api, load, second_page):
     load("/total", "remove", **fields)
     del api.orders[0]
     api.script = {2: [second_page]}  # the increment has only one page
-    ids, [warning] = load("/total", "remove", **fields)
-    assert (ids, "could not be read completely" in warning) == ([1, 2, 3, 4, 5], True)
+    with pytest.raises(FlowError, match="could not be read completely"):
+        load("/total", "remove", **fields)
+    assert sorted(pd.read_parquet("copy.parquet")["id"]) == [1, 2, 3, 4, 5]
     assert load("/total", "remove", **fields) == ([2, 3, 4, 5], [])
