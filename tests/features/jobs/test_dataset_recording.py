@@ -17,6 +17,7 @@ import vgd_kernel as vgd
 from vgd_kernel import Flow
 from vgd_kernel.app import secret_store
 from vgd_kernel.equipment import runtime_services
+from vgd_kernel.features.jobs.datasets.local_files import LocalFiles
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.secrets.secret_store import EXACT, VALUE
@@ -124,6 +125,23 @@ def test_a_table_of_an_sqlite_file_has_the_same_name_in_every_step(record):
     assert record.name(written.dataset) == "sqlite://shop.db/orders"
     assert by_file.dataset == by_query.dataset
     assert by_file.tables == by_query.tables == (written.dataset,)
+
+
+@pytest.mark.exhaustive
+def test_a_new_file_in_a_folder_is_a_change_if_load_would_read_it(record):
+    def add(*names):
+        for name in names:
+            Path("docs", name).parent.mkdir(parents=True, exist_ok=True)
+            Path("docs", name).write_text("text")
+
+    add("a.md", "node_modules/b.md")
+    flow = Flow()
+    flow.add("inject") >> flow.add("load", id="docs", path="docs", patterns="!drafts/*")
+    [read] = record.run(flow, docs={})
+    add("drafts/c.md", "d.tmp")
+    assert LocalFiles().changes(read) == {}
+    add("new/e.txt")
+    assert [Path(path).name for path in LocalFiles().changes(read)] == ["e.txt"]
 
 
 def test_a_template_and_a_report_are_datasets(record):

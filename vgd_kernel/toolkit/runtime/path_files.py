@@ -7,7 +7,6 @@ from collections.abc import Iterator, Sequence
 from fnmatch import fnmatchcase
 from pathlib import Path, PurePath
 
-from vgd_kernel.system.live_files import is_side_file
 from vgd_kernel.toolkit.security.guard import NO_GUARD, Guard
 
 _INTERNAL_FOLDERS = ("_temporary", "_delta_log", "_spark_metadata")
@@ -44,12 +43,7 @@ def files_at(
     if only:
         files = {each for each in files if is_included(each.relative_to(base), only)}
     if not everything:
-        files = {
-            each
-            for each in files
-            if not is_clutter(str(each), str(path))
-            if not (guard.allows_path(each) and is_side_file(each))
-        }
+        files = {each for each in files if not is_clutter(str(each), str(path))}
     return sorted(map(str, files), key=lambda name: re.sub(r"\d+", lambda n: n[0].zfill(20), name))
 
 

@@ -4,7 +4,7 @@ import re
 from typing import Any, Literal
 
 NumberRole = Literal["amount", "measure", "key", "unknown"]
-"""What a flow's steps say about a column. A measure takes part in arithmetic, as years can."""
+"""The role of a column in a flow's steps. A measure takes part in arithmetic, as years can."""
 
 _SUMMARY_NAME = re.compile(r"(?i)(?:^|[ _])(?:sum|count|total|mean)$")
 

@@ -32,7 +32,7 @@ from vgd_kernel.features.tables.formats.partitions import (
 from vgd_kernel.features.tables.formats.script_reading import in_order
 from vgd_kernel.features.tables.formats.unpacked_size import TooLargeError, unpacked_bytes
 from vgd_kernel.system.http import httpx_tls, limited
-from vgd_kernel.system.live_files import first_bytes
+from vgd_kernel.system.live_files import first_bytes, is_side_file
 from vgd_kernel.system.paths import relative_path
 from vgd_kernel.toolkit.python.libraries import install_command
 from vgd_kernel.toolkit.runtime.folders import current
@@ -152,7 +152,7 @@ def local_sources(location: str, guard: Guard) -> list[Source]:
     elif path.exists():
         raise TableError(f"{location} is a device or a pipe, not a file or folder.")
     else:
-        names = _in_order(names)
+        names = _in_order(x for x in names if not (guard.allows_path(x) and is_side_file(Path(x))))
     if not names:
         raise _not_found(location, path, guard)
     for name in names:  # a table without one of its files would be a wrong result
