@@ -1,6 +1,7 @@
 /** A Remove button with an inline confirmation that replaces the neighboring buttons. */
 
 import { useState, type JSX, type ReactNode } from 'react';
+import { Confirmation } from './Confirmation.js';
 import { useIsGuest } from './store.js';
 
 export function RemoveButton(props: {
@@ -31,27 +32,17 @@ export function RemoveButton(props: {
     );
   }
   return (
-    <div className="vgd-side-actions" role="group" aria-label={`Remove ${name}`}>
-      <span>{question}</span>
-      <button
-        type="button"
-        className="vgd-side-danger"
-        disabled={busy}
-        data-testid="remove-yes"
-        onClick={onRemove}
-      >
-        Remove
-      </button>
-      <button
-        type="button"
-        autoFocus
-        data-testid="remove-no"
-        onClick={() => {
-          setConfirming(false);
-        }}
-      >
-        Cancel
-      </button>
-    </div>
+    <Confirmation
+      id="remove"
+      title={`Remove ${name}`}
+      question={question}
+      action="Remove"
+      isDangerous
+      busy={busy}
+      onConfirm={onRemove}
+      onCancel={() => {
+        setConfirming(false);
+      }}
+    />
   );
 }

@@ -3,6 +3,7 @@
 import { useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
 import { ApiError } from '../../../lab/api.js';
+import { Confirmation } from '../../../lab/sidebar/Confirmation.js';
 import { RequestError } from '../../../lab/sidebar/RequestError.js';
 import type { JsonObject } from '../../../model/entry.js';
 import { reasonOf } from '../../../model/reason.js';
@@ -52,22 +53,17 @@ export function useRunRequest(job: string): RunRequest {
     void send(body, warning);
   };
   const feedback = question ? (
-    <div className="vgd-side-actions" role="group" aria-label="Confirm the run">
-      <span role="alert">{question.text}</span>
-      <button type="button" data-testid="retry-yes" onClick={() => void send(question.body)}>
-        {question.label}
-      </button>
-      <button
-        type="button"
-        autoFocus
-        data-testid="retry-no"
-        onClick={() => {
-          setQuestion(null);
-        }}
-      >
-        Cancel
-      </button>
-    </div>
+    <Confirmation
+      id="retry"
+      title="Confirm the run"
+      question={question.text}
+      action={question.label}
+      busy={busy}
+      onConfirm={() => void send(question.body)}
+      onCancel={() => {
+        setQuestion(null);
+      }}
+    />
   ) : (
     <RequestError refused={refused} />
   );
