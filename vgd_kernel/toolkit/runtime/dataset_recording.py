@@ -33,6 +33,7 @@ from vgd_kernel.toolkit.runtime.datasets import (
     append_lines,
     newest_files,
     parse_accesses,
+    read_accesses,
 )
 from vgd_kernel.toolkit.runtime.folders import absolute_file
 from vgd_kernel.toolkit.runtime.path_files import files_at
@@ -94,6 +95,10 @@ class DatasetLog:
                 timer.start()
             earlier = self._pending.get(key)
             self._pending[key] = earlier.followed_by(access) if earlier else access
+
+    def accesses(self) -> list[DatasetAccess]:
+        """Return the accesses that the run's processes have stored so far."""
+        return [access for file in self._files for access in read_accesses(file)]
 
     def flush(self) -> None:
         with self._lock:

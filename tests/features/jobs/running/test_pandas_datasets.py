@@ -21,6 +21,7 @@ from pathlib import Path
 from vgd_kernel.features.jobs.running.pandas_datasets import NotebookDatasets
 from vgd_kernel.toolkit.runtime.append_log import AppendLog
 from vgd_kernel.toolkit.runtime.dataset_recording import DatasetLog
+import configparser, socket, numpy as np, polars as pl, pyarrow as pa, vgd_kernel as vgd
 import duckdb, glob, io, sqlite3, sqlalchemy as sa, sqlglot, pandas as pd
 from vgd_kernel.features.sql import recorded_sql
 
@@ -34,6 +35,9 @@ for folder, code in json.loads(sys.argv[1]).items():
         db.executescript("CREATE TABLE t (id UNIQUE); CREATE VIEW v AS SELECT * FROM t")
         engine = sa.create_engine("sqlite:///dw.db")
         APPEND = {"if_exists": "append", "index": False}
+        os.environ["VGD_DATASETS"] = json.dumps([str(record / "datasets")])
+        server = socket.create_server(("127.0.0.1", 0))
+        port = server.getsockname()[1]
         datasets.start()
         exec(compile(code, "cell", "exec"))
         datasets.finish()
@@ -78,8 +82,21 @@ CASES = {
         "read r.xlsx, replace r.xlsx"
     ),
     "Path('in/a.csv').read_text(); open('m', 'w').close(); open('m').close()": "read in/a.csv",
+    "pl.read_csv(source='in/a.csv').select('*', pl.col('id').alias('.'))": "read in/a.csv",
+    "pa.memory_map('in/a.csv').read()": "read in/a.csv",
+    "try: configparser.ConfigParser().read('in/a.csv')\nexcept Exception: pass": "read in/a.csv",
+    "np.savetxt('in/a.csv', np.arange(3)); import wave": "",
+    "os.system('true')": "unknown",
+    "socket.create_connection(('127.0.0.1', port))": "unknown",
+    "pl.scan_parquet(f'http://127.0.0.1:{port}/a.parquet')": "unknown",
+    "socket.create_connection(('127.0.0.1', port))\n"
+    "vgd.record_dataset(f'http://127.0.0.1:{port}/orders', 'read')": "read ",
+    "db.executemany('INSERT INTO t VALUES (?)', [[1], [2], [3]]); db.execute('COMMIT')": (
+        "append dw.db/t"
+    ),
 }
 LISTINGS = {
+    "pl.scan_csv(['in/*.csv']).collect()": "read in/*.csv",
     "[pd.read_csv(each) for each in glob.glob('in/*.csv')]": "read in/*.csv",
     "[pd.read_csv(each) for each in Path().rglob('*.csv')]": "read **/*.csv",
     "[pd.read_csv(f'in/{each}') for each in os.listdir('in')]": "read in/*.csv, read in/a.csv",

@@ -2,14 +2,14 @@
 
 `sys.monitoring` reports the calls of pandas' readers and writers, also in functions and threads,
 and adds no frame to a traceback or warning. It also reveals the code's own use of a database
-driver. Audit events report the patterns and folders that the code lists, and the files that it
-opens. An access whose dataset cannot be named is recorded as unknown.
+driver, and the paths and URLs that it passes to other libraries, whose native code may open them.
+Audit events report the patterns and folders that the code lists, the files that it opens, and its
+connections and programs. An access whose dataset cannot be named is recorded as unknown.
 """
 
 import glob
 import inspect
 import os
-import re
 import sqlite3
 import sys
 import sysconfig
@@ -18,12 +18,11 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from pathlib import Path, PurePath
-from types import (
-    CodeType,
-    FrameType,
-)
+from types import CodeType, FrameType
 from typing import Any
+from urllib.parse import urlsplit
 
 import pandas as pd
 import pandas.io.sql
@@ -39,8 +38,8 @@ from vgd_kernel.toolkit.runtime.dataset_recording import (
     stamps_at,
     unknown_access,
 )
-from vgd_kernel.toolkit.runtime.datasets import Dataset, DatasetAccess, Listing
-from vgd_kernel.toolkit.runtime.path_files import files_at
+from vgd_kernel.toolkit.runtime.datasets import MAX_FILES, Dataset, DatasetAccess, Listing
+from vgd_kernel.toolkit.runtime.path_files import files_at, is_hidden
 
 _TOOL = 4
 """An ID of `sys.monitoring` that is not reserved for debuggers, coverage or profilers."""
@@ -49,11 +48,17 @@ _LIBRARIES = (sysconfig.get_path("stdlib"), str(Path(vgd_kernel.__file__).parent
 _OPENERS = ("pathlib", "os", "codecs", "gzip", "bz2", "lzma", "zipfile", "IPython")
 """The modules that open or list a path for their caller. IPython wraps ``open``."""
 
+_LAUNCHERS = ("os", "subprocess", "IPython", "ipykernel", "pexpect", "ptyprocess", "pty")
+"""The modules that start a program for their caller."""
+
+_RECORDED = frozenset({"pandas", "sqlalchemy", "vgd_kernel", "importlib", "frozen_importlib"})
+"""The modules whose accesses are recorded in another way, or are none to data."""
+
 _PATH_PARAMETERS = ("path_or_buf", "path", "excel_writer", "buf")
-_AUDITED = frozenset({"open", "glob.glob/2", "pathlib.Path.glob", "os.listdir", "os.scandir"})
+_LISTINGS = frozenset({"glob.glob/2", "pathlib.Path.glob", "os.listdir", "os.scandir"})
+_PROGRAMS = frozenset({"subprocess.Popen", "os.system", "os.forkpty"})
+_AUDITED = _LISTINGS | _PROGRAMS | {"open", "socket.getaddrinfo", "socket.connect"}
 _WITHOUT_DATA = ("connect", "close", "cursor", "commit", "rollback", "enter", "exit")
-_TRANSACTION = re.compile(r"(?i)\s*(begin|start|commit|end|rollback|pragma)\b")
-_SQL_VALUE = re.compile(r"[xX]?'(?:[^']|'')*'|-?\b\d[\d.e+-]*|\bNULL\b")
 
 
 @dataclass(slots=True)
@@ -71,7 +76,8 @@ type _Hook = Callable[[_Call, CodeType, Any], None]
 class _Thread(threading.local):
     call: _Call | None = None
     is_recording = False
-    traced: tuple[sqlite3.Connection, dict[str, str]] | None = None
+    host = ""
+    traced: tuple[sqlite3.Connection, list[str]] | None = None
     planned: tuple[DatasetAccess, ...] = ()
 
 
@@ -83,11 +89,12 @@ class NotebookDatasets:
         self._thread = _Thread()
         self._hooks = _pandas_hooks(self._read_file, self._write_file, self._use_table)
         self._hears_sqlalchemy = False
-        self._statements: dict[tuple[object, str], list[DatasetAccess]] = {}
         self._emptied: set[Dataset] = set()
         self._patterns: set[str] = set()
         self._folders: dict[str, set[str]] = {}
         self._opened: dict[str, DatasetAccess] = {}
+        self._passed: dict[str, DatasetAccess] = {}
+        self._hosts: set[str] = set()
         self._read_paths: set[str] = set()
         self._written: dict[str, DatasetAccess | None] = {}
 
@@ -106,7 +113,10 @@ class NotebookDatasets:
         sys.addaudithook(self._on_audit)
 
     def after_cell(self) -> None:
-        """Stamp the files that were still open when pandas had written them."""
+        """Stamp the files that were still open, and those that a library may have written."""
+        while self._passed:
+            path, read = self._passed.popitem()
+            self._opened.setdefault(path, replace(read, files=stamps_at(path)))
         for path, write in list(self._written.items()):
             if write and (files := stamps_at(path)) != write.files:
                 self._written[path] = write = replace(write, files=files)
@@ -116,6 +126,10 @@ class NotebookDatasets:
     def finish(self) -> None:
         """Record what only the whole run reveals: which opened files and folders are inputs."""
         with self._guarded():
+            self.after_cell()
+            named = (x.dataset for x in self._log.accesses() if x.dataset.kind in ("api", "object"))
+            if self._hosts - {urlsplit(each.namespace).hostname for each in named}:
+                self._add_unknown("a library uses a server that vgd.record_dataset does not name")
             for path in self._opened.keys() - self._written.keys():
                 self._add_read(self._opened[path])
             for folder, names in list(self._folders.items()):
@@ -187,6 +201,11 @@ class NotebookDatasets:
         frame, thread = sys._getframe(1), self._thread
         if thread.is_recording or _module(_caller(frame, "pandas")) == "vgd_kernel":
             return  # a flow records its own datasets
+        if code not in self._hooks:  # it is another library's
+            if frame.f_back and _is_own(frame.f_back.f_code):
+                with self._guarded():
+                    self._note_locations(frame.f_locals.values())
+            return
         hook = self._hooks[code]
         if thread.call is None:
             thread.call = _Call(frame)
@@ -210,10 +229,10 @@ class NotebookDatasets:
         call = self._thread.call
         if call is not None and call.frame is sys._getframe(1):
             self._thread.call = None
-            with self._guarded():
-                # an interrupt may come after the commit
-                for withdraw in call.withdrawals if isinstance(error, Exception) else ():
-                    withdraw()
+            if isinstance(error, Exception):  # an interrupt may come after the commit
+                with self._guarded():
+                    for withdraw in call.withdrawals:
+                        withdraw()
 
     def _read_file(self, _: _Call, code: CodeType, arguments: Any) -> None:
         source = arguments[code.co_varnames[code.co_varnames[0] == "self"]]
@@ -270,13 +289,12 @@ class NotebookDatasets:
         if _package(type(connection).__module__) == "sqlalchemy":
             url = connection.engine.url.render_as_string(hide_password=False)
             connection = connection.connection.dbapi_connection
-        # a loop may insert a million rows one by one
-        key = connection, _SQL_VALUE.sub("0", sql) if sql[:6].lower() == "insert" else ""
-        if (accesses := self._statements.get(key)) is None:
-            [analyzer] = parts("recorded_sql")
-            accesses = analyzer.accesses(connection, url, sql, **table)
-            self._statements = {key: accesses} if key[1] else {}
+        accesses = self._analyzer.accesses(connection, url, sql, **table)
         return [replace(each, step=self._step, time=time.time()) for each in accesses]
+
+    @cached_property
+    def _analyzer(self) -> Any:
+        return next(parts("recorded_sql"))
 
     def _add_statement(self, accesses: Iterable[DatasetAccess]) -> None:
         for access in accesses:
@@ -291,7 +309,7 @@ class NotebookDatasets:
             self._add_write(access)
 
     def _on_call(self, code: CodeType, _: int, function: Any, first: Any) -> object:
-        """Look for a driver's functions. Any other call is seen only once at each place."""
+        """Look for functions of drivers and libraries. Most calls are seen once at each place."""
         if not _is_own(code):
             return sys.monitoring.DISABLE
         if not self._hears_sqlalchemy and hasattr(sys.modules.get("sqlalchemy"), "Engine"):
@@ -299,31 +317,37 @@ class NotebookDatasets:
             sqlalchemy.event.listen(sqlalchemy.Engine, "before_cursor_execute", self._before_sql)
             sqlalchemy.event.listen(sqlalchemy.Engine, "after_cursor_execute", self._after_sql)
         # an attribute of another object could run the user's code
-        is_routine = type(function).__module__ in ("builtins", "nanobind")
-        name = (
-            getattr(function, "__name__", "") if is_routine and type(function) is not type else ""
-        )
-        if not name or name.strip("_") in _WITHOUT_DATA:
-            return sys.monitoring.DISABLE
-        owner = getattr(function, "__self__", first)
+        is_plain = type(function).__module__ in ("builtins", "nanobind")
+        name = getattr(function, "__name__", "") if is_plain and type(function) is not type else ""
+        owner = getattr(function, "__self__", first) if name else function
+        module = getattr(function, "__module__", None) if is_plain else None
+        library = _package(module or type(owner).__module__)
         if isinstance(owner, sqlite3.Connection | sqlite3.Cursor):
             if name.startswith("execute") and not inspect.isfunction(function):
                 connection = owner.connection if isinstance(owner, sqlite3.Cursor) else owner
-                self._trace(connection)
+                self._trace(connection, is_script=name == "executescript")
                 return None
-            return sys.monitoring.DISABLE
-        driver = _package(getattr(function, "__module__", None) or type(owner).__module__)
-        is_driver = "paramstyle" in getattr(sys.modules.get(driver), "__dict__", ())  # PEP 249
-        if is_driver and driver != "sqlite3":
-            self._add_unknown(f"it uses {driver} directly, so its tables are not known")
+        elif library in _RECORDED or library in sys.stdlib_module_names:
+            pass
+        elif _is_driver(library):
+            if name and name.strip("_") not in _WITHOUT_DATA:
+                self._add_unknown(f"it uses {library} directly, so its tables are not known")
+        elif name and (callee := getattr(function, "__code__", None)):
+            if not _is_own(callee) and callee not in self._hooks:  # `_on_start` sees all arguments
+                sys.monitoring.set_local_events(_TOOL, callee, sys.monitoring.events.PY_START)
+        elif isinstance(first, str | PurePath):
+            with self._guarded():
+                self._note_locations([first])
+            return None
         return sys.monitoring.DISABLE
 
-    def _trace(self, connection: sqlite3.Connection) -> None:
+    def _trace(self, connection: sqlite3.Connection, *, is_script: bool) -> None:
         """Have SQLite report the statements of a call, whose arguments monitoring does not show."""
-        statements: dict[str, str] = {}
+        statements: list[str] = []
 
         def note(sql: str) -> None:
-            statements.setdefault(_SQL_VALUE.sub("0", sql), sql)
+            if is_script or len(statements) < 2:  # BEGIN and the first of many rows
+                statements.append(sql)
 
         with suppress(sqlite3.ProgrammingError):  # it is closed, which the call itself reports
             connection.set_trace_callback(note)
@@ -335,7 +359,7 @@ class NotebookDatasets:
         self._thread.traced, (connection, statements) = None, traced
         with self._guarded():
             connection.set_trace_callback(None)
-            for sql in (each for each in statements.values() if not _TRANSACTION.match(each)):
+            for sql in statements:
                 self._add_statement(self._analyzed(connection, sql))
 
     def _before_sql(self, connection: Any, _: object, sql: str, *__: object) -> None:
@@ -345,7 +369,7 @@ class NotebookDatasets:
             if frame.f_globals["__name__"].startswith("sqlalchemy.dialects"):  # it reflects
                 return
             frame = frame.f_back
-        if _module(frame) not in ("pandas", "vgd_kernel") and not _TRANSACTION.match(sql):
+        if _module(frame) not in ("pandas", "vgd_kernel"):
             with self._guarded():
                 self._thread.planned = tuple(self._analyzed(connection, sql))
 
@@ -355,26 +379,57 @@ class NotebookDatasets:
 
     # -- files ---------------------------------------------------------------------------------
 
+    def _note_locations(self, values: Iterable[Any], depth: int = 2) -> None:
+        """Note the files, patterns and URLs among some arguments, and in short collections."""
+        for value in values:
+            if type(value) in (list, tuple, dict) and depth and len(value) <= MAX_FILES:
+                self._note_locations(value.values() if type(value) is dict else value, depth - 1)
+            elif isinstance(value, str | PurePath) and (text := _location(value)).strip("./~*"):
+                if "://" in text:
+                    self._hosts.update(filter(None, [urlsplit(text).hostname]))
+                elif os.path.exists(text) or (glob.has_magic(text) and PurePath(text).suffix):  # noqa: PTH110 - it is faster
+                    path = absolute_path(text)
+                    is_new = path not in self._passed and not Path.cwd().is_relative_to(path)
+                    if is_new and (read := self._file_read(path)).files:
+                        self._passed[path] = read
+
     def _on_audit(self, event: str, args: tuple[Any, ...]) -> None:
         if event not in _AUDITED or self._thread.is_recording:
             return
-        through = (*_OPENERS, "glob") if event == "glob.glob/2" else _OPENERS
-        caller = _caller(sys._getframe().f_back, *through)
-        if caller is None or isinstance(args[0], int) or not _is_own(caller.f_code):
-            return
+        frame = sys._getframe().f_back
         with self._guarded():
-            name = os.fsdecode(args[0] or ".")
-            if event == "glob.glob/2":
-                self._add_pattern(os.fsdecode(args[2] or "."), name)
-            elif event == "pathlib.Path.glob":
-                self._add_pattern(name, str(args[1]))
-            elif event != "open":
-                self._add_folder(name)
-            elif args[2] & (os.O_WRONLY | os.O_RDWR):
-                self._written.setdefault(absolute_path(name), None)
-            elif name.endswith(".py") and _is_library(name):  # a traceback reads those
-                return
-            elif (path := absolute_path(name)) not in self._opened and Path(path).is_file():
+            if event == "socket.getaddrinfo":
+                self._thread.host = str(args[0]).lower()
+            elif event == "socket.connect":
+                if isinstance(args[1], tuple) and _works_for_user(frame):
+                    self._hosts.add(self._thread.host or args[1][0])
+            elif event in _PROGRAMS:
+                if _is_called_by_user(frame, *_LAUNCHERS):
+                    self._add_unknown("it starts a program, whose datasets are not known")
+            elif not isinstance(args[0], int):
+                name = os.fsdecode(args[0] or ".")
+                if event == "open":
+                    self._note_open(name, args[2], frame)
+                elif event == "glob.glob/2":
+                    if _is_called_by_user(frame, *_OPENERS, "glob"):
+                        self._add_pattern(os.fsdecode(args[2] or "."), name)
+                elif _is_called_by_user(frame, *_OPENERS):
+                    if event == "pathlib.Path.glob":
+                        self._add_pattern(name, str(args[1]))
+                    else:
+                        self._add_folder(name)
+
+    def _note_open(self, name: str, flags: int, frame: FrameType | None) -> None:
+        """Note a file. A library's fonts, settings and caches are outside the folder, or hidden."""
+        if not _works_for_user(frame) or (name.endswith(".py") and _is_library(name)):
+            return  # a traceback reads the source of libraries
+        path = absolute_path(name)
+        if flags & (os.O_WRONLY | os.O_RDWR):
+            self._written.setdefault(path, None)
+        elif path not in self._opened and Path(path).is_file():
+            inner = path.removeprefix(f"{Path.cwd()}{os.sep}")
+            is_data = inner != path and not any(map(is_hidden, PurePath(inner).parts))
+            if (is_data and not _is_library(path)) or _is_called_by_user(frame, *_OPENERS):
                 self._opened[path] = self._file_read(path)
 
     def _add_pattern(self, base: str, pattern: str) -> None:
@@ -424,6 +479,26 @@ def _is_own(code: CodeType) -> bool:
 
 def _is_library(path: str) -> bool:
     return path.startswith(_LIBRARIES) or "-packages" in path
+
+
+def _is_driver(package: str) -> bool:
+    return "paramstyle" in getattr(sys.modules.get(package), "__dict__", ())  # PEP 249
+
+
+def _is_called_by_user(frame: FrameType | None, *through: str) -> bool:
+    caller = _caller(frame, *through)
+    return caller is not None and _is_own(caller.f_code)
+
+
+def _works_for_user(frame: FrameType | None) -> bool:
+    """Return whether the user's code, or a thread pool, has led here in no recorded way."""
+    while frame is not None and not _is_own(frame.f_code):
+        if (package := _module(frame)) in _RECORDED or _is_driver(package):
+            return False
+        if package == "concurrent":
+            return True
+        frame = frame.f_back
+    return frame is not None
 
 
 def _caller(frame: FrameType | None, *packages: str) -> FrameType | None:

@@ -1,13 +1,16 @@
 """Asks a database what the names in a node's SQL refer to, and gives them their dataset names."""
 
 import os
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NamedTuple
 
-from vgd_kernel.features.sql.model import Connection, Database
+from vgd_kernel.features.sql.model import Database
 from vgd_kernel.features.sql.statements.table_use import Name
 from vgd_kernel.toolkit.runtime.dataset_names import embedded_table, server_at
 from vgd_kernel.toolkit.runtime.datasets import Dataset
+
+type Query = Callable[[str], list[Any]]
+"""Returns the rows of a query, and blocks meanwhile."""
 
 
 class Relation(NamedTuple):
@@ -80,9 +83,9 @@ _FILES = {
 class Catalog:
     """The part of a database's catalog that one node's SQL needs."""
 
-    def __init__(self, connection: Connection, database: Database, folder: str) -> None:
+    def __init__(self, query: Query, database: Database, folder: str) -> None:
         """``folder`` is the base of the relative paths of attached databases."""
-        self._connection, self._database, self._folder = connection, database, folder
+        self._query, self._database, self._folder = query, database, folder
         self._relations: dict[str, list[Relation]] = {}
         self._current = "", "main" if database.engine == "sqlite" else ""
         self._files: dict[str, tuple[str, str]] = {"main": (database.engine, database.file)}
@@ -97,20 +100,20 @@ class Catalog:
         namespace = embedded_table(database.engine, file, "").namespace if file else ""
         return Dataset("other", namespace, "" if file else f"{database.engine} in memory")
 
-    async def open(self, *, has_attachments: bool) -> None:
+    def open(self, *, has_attachments: bool) -> None:
         """Ask for the default schema, and the files of an embedded database."""
         dialect = self._database.dialect
         if query := _CURRENT.get(dialect):
-            [(catalog, schema)] = await self._connection.catalog(query)
+            [(catalog, schema)] = self._query(query)
             self._current = catalog or "", schema or ""
         if dialect == "duckdb" or (dialect == "sqlite" and has_attachments):
-            rows = await self._connection.catalog(_FILES[dialect])
+            rows = self._query(_FILES[dialect])
             self._files = {
                 name.lower(): (engine if dialect == "duckdb" else dialect, file or "")
                 for engine, name, file in rows
             }
 
-    async def load(self, names: Iterable[str], *, has_calls: bool = False) -> None:
+    def load(self, names: Iterable[str], *, has_calls: bool = False) -> None:
         """Look up those of some tables and functions that are not known yet."""
         missing = sorted({name.lower() for name in names} - self._relations.keys())
         if not missing:
@@ -120,7 +123,7 @@ class Catalog:
         # a name with a backslash matches nothing, whichever way the server reads it
         literals = ", ".join(_literal(name.replace("\\", "")) for name in missing)
         query = query.replace("{has_calls}", str(has_calls)).replace("{names}", literals)
-        rows = await self._connection.catalog(query)
+        rows = self._query(query)
         self._relations |= {name: [] for name in missing}
         for relation in map(_relation, rows):
             self._relations.setdefault(relation.name.lower(), []).append(relation)

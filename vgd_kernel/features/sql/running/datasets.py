@@ -8,11 +8,13 @@ import asyncio
 import os
 import time
 from collections.abc import Awaitable, Callable, Iterable, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 
 from vgd_kernel.features.sql.model import Connection, Database, Result, SqlError
-from vgd_kernel.features.sql.running.catalog import Catalog, Relation
+from vgd_kernel.features.sql.running.catalog import Catalog, Query, Relation
 from vgd_kernel.features.sql.statements.splitting import parse_script, words_of
 from vgd_kernel.features.sql.statements.table_use import Name, TableUse, table_use
 from vgd_kernel.features.sql.writing.incoming import quoted
@@ -76,16 +78,23 @@ class SqlDatasets:
         folder: str,
     ) -> None:
         self._recorder, self._connection, self._database = recorder, connection, database
-        self._sql, self._folder = sql, folder
-        self._catalog = Catalog(connection, database, folder)
-        self._temporary: set[str] = set()
+        self._sql = sql
+        self._loop: asyncio.AbstractEventLoop
+        self._analysis = Analysis(self._query, database, folder)
         self._plan: _Plan | None = None
         self._has_begun = False
         self._lock = asyncio.Lock()
 
-    @staticmethod
-    async def _in_thread[T](function: Callable[..., T], /, *args: Any, **kwargs: Any) -> T:
-        return await asyncio.to_thread(function, *args, **kwargs)
+    def _query(self, sql: str) -> list[Any]:
+        return asyncio.run_coroutine_threadsafe(self._connection.catalog(sql), self._loop).result()
+
+    async def _analyze[T](self, function: Callable[..., T], *args: str) -> T:
+        """Call the analysis in a thread of its own, since its queries may need the shared ones."""
+        self._loop, thread = asyncio.get_running_loop(), ThreadPoolExecutor(1)
+        try:
+            return await self._loop.run_in_executor(thread, function, *args)
+        finally:
+            thread.shutdown(wait=False)
 
     def recording(self, run: Run) -> Run:
         """Return a function that runs a transaction, and then records what it has committed."""
@@ -115,10 +124,14 @@ class SqlDatasets:
                     words = words_of(
                         f"{self._database.setup}\n;{self._sql}", self._database.dialect
                     )
-                    await self._catalog.open(has_attachments="attach" in words)
-                    await self._add(await self._analyzed(setup), began_s, ended_s, None)
+                    catalog = self._analysis.catalog
+                    await self._analyze(partial(catalog.open, has_attachments="attach" in words))
+                    plan = await self._analyze(self._analysis.plan, setup)
+                    await self._add(plan, began_s, ended_s, None)
                 if results:
-                    self._plan = self._plan or await self._analyzed(self._sql, self._database.table)
+                    self._plan = self._plan or await self._analyze(
+                        self._analysis.plan, self._sql, self._database.table
+                    )
                     await self._add(self._plan, began_s, ended_s, results)
 
     async def _add(
@@ -127,7 +140,7 @@ class SqlDatasets:
         """Record a transaction. There are no ``results`` for the setup."""
         add = self._recorder.add
         if plan.unknown:
-            add(self._catalog.own_dataset, "read", began_s, unknown=plan.unknown)
+            add(self._analysis.catalog.own_dataset, "read", began_s, unknown=plan.unknown)
         for dataset, source in plan.reads.items():
             rows = sum(x.count for x in results) if results and dataset in plan.counted else None
             files = await self._stamps((dataset, *source.tables), began_s)
@@ -168,24 +181,39 @@ class SqlDatasets:
         is_altered = any(kind == "alter" for kind, _ in counts)
         return written, None if is_altered else sum(count for _, count in counts)
 
-    async def _analyzed(self, sql: str, table: str = "") -> _Plan:
+    async def _stamps(
+        self, datasets: Sequence[Dataset], read_at_s: float = 0
+    ) -> tuple[FileStamp, ...]:
+        has_files = any(dataset.namespace == "file" for dataset in datasets)
+        return await asyncio.to_thread(file_stamps, datasets, read_at_s) if has_files else ()
+
+
+class Analysis:
+    """Names the datasets of the scripts on one connection. Its methods block."""
+
+    def __init__(self, query: Query, database: Database, folder: str) -> None:
+        self.catalog = Catalog(query, database, folder)
+        self._database, self._folder = database, folder
+        self._temporary: set[str] = set()
+
+    def plan(self, sql: str, table: str = "") -> _Plan:
         """Return the datasets of a script, or of *Write to table*."""
         if table:
             schema, _, own = table.rpartition(".")
             mode = self._database.if_exists.replace("fail", "replace")
             uses = [TableUse(writes={Name(own, schema): mode})]
         else:
-            uses = await self._in_thread(self._uses, sql)
+            uses = self._uses(sql)
         self._temporary.update(*(use.temporary for use in uses))
         plan = _Plan()
         for position, use in enumerate(uses):
-            plan.unknown = plan.unknown or await self._load(use)
-            sources, unknown = await self._sources(use.reads, None, frozenset())
+            plan.unknown = plan.unknown or self._load(use)
+            sources, unknown = self._sources(use.reads, None, frozenset())
             for name, mode in use.writes.items():
-                if target := await self._target(name, plan):
+                if target := self._target(name, plan):
                     target.changes.append((position, mode))
                     if target.relation and target.relation.kind == "materialized":
-                        sources += (await self._behind(target.relation, frozenset()))[0]
+                        sources += self._behind(target.relation, frozenset())[0]
             plan.unknown = plan.unknown or unknown
             # the state of a table that the script has just rebuilt is no input
             rebuilt = {key for key, target in plan.writes.items() if target.mode == "replace"}
@@ -199,30 +227,30 @@ class SqlDatasets:
         statements = parse_script(sql, dialect).statements
         return [table_use(statement, dialect, as_view=as_view) for statement in statements]
 
-    async def _load(self, use: TableUse) -> str:
+    def _load(self, use: TableUse) -> str:
         """Look up the names of a statement; return why it may use more than those."""
         tables = [each.name for each in (*use.reads, *use.writes) if not each.is_file]
-        await self._catalog.load([*tables, *use.functions], has_calls=bool(use.functions))
-        if own := sorted(filter(self._catalog.has_function, use.functions)):
+        self.catalog.load([*tables, *use.functions], has_calls=bool(use.functions))
+        if own := sorted(filter(self.catalog.has_function, use.functions)):
             return f"the function {own[0]}() may use other tables"
         return use.unknown
 
-    async def _target(self, name: Name, plan: _Plan) -> _Target | None:
-        relation = None if name.is_file else self._catalog.find(name)
+    def _target(self, name: Name, plan: _Plan) -> _Target | None:
+        relation = None if name.is_file else self.catalog.find(name)
         if name.is_file:
             dataset: Dataset | None = self._file(name)
         elif not name.schema and name.name.lower() in self._temporary:
             return None
         else:
-            dataset = self._catalog.dataset(relation or self._catalog.assumed(name))
+            dataset = self.catalog.dataset(relation or self.catalog.assumed(name))
         if dataset is None:
             return None
         source = _Source(dataset)
         if relation and relation.kind == "view":
-            [source], _ = await self._sources([name], None, frozenset())
+            [source], _ = self._sources([name], None, frozenset())
         return plan.writes.setdefault(dataset, _Target(source, relation))
 
-    async def _sources(
+    def _sources(
         self, names: Iterable[Name], view: Relation | None, outer: frozenset[Relation]
     ) -> tuple[list[_Source], str]:
         """Return the datasets of some names in a statement or a view, and what else is unknown."""
@@ -230,37 +258,29 @@ class SqlDatasets:
         for name in names:
             if name.is_file:
                 sources.append(_Source(self._file(name)))
-            elif relation := self._catalog.find(name, view):
+            elif relation := self.catalog.find(name, view):
                 behind, reason = list[_Source](), ""
                 if relation.kind == "view" and relation not in outer:
-                    behind, reason = await self._behind(relation, outer)
-                if dataset := self._catalog.dataset(relation):
+                    behind, reason = self._behind(relation, outer)
+                if dataset := self.catalog.dataset(relation):
                     tables = (table for each in behind for table in each.tables or [each.dataset])
                     sources.append(_Source(dataset, tuple(dict.fromkeys(tables)), reason))
                 else:  # a temporary view only abbreviates its query
                     sources, unknown = sources + behind, unknown or reason
             elif self._database.engine == "duckdb":  # it reads a file if there is no such table
                 file = self._file(Name(".".join(filter(None, (name.schema, name.name)))))
-                sources += [_Source(file)] if await self._stamps([file]) else []
+                sources += [_Source(file)] if file_stamps([file]) else []
         return sources, unknown
 
-    async def _behind(
-        self, view: Relation, outer: frozenset[Relation]
-    ) -> tuple[list[_Source], str]:
+    def _behind(self, view: Relation, outer: frozenset[Relation]) -> tuple[list[_Source], str]:
         """Return what a view reads, and why it may read more."""
-        uses = await self._in_thread(self._uses, view.definition, as_view=True)
+        uses = self._uses(view.definition, as_view=True)
         if len(uses) != 1:
             return [], f'the definition of the view "{view.name}" is not visible to this user'
-        reason = await self._load(uses[0])
-        sources, unknown = await self._sources(uses[0].reads, view, outer | {view})
+        reason = self._load(uses[0])
+        sources, unknown = self._sources(uses[0].reads, view, outer | {view})
         reasons = [reason and f'in the view "{view.name}", {reason}', unknown]
         return sources, next(filter(None, [*reasons, *(each.unknown for each in sources)]), "")
-
-    async def _stamps(
-        self, datasets: Sequence[Dataset], read_at_s: float = 0
-    ) -> tuple[FileStamp, ...]:
-        has_files = any(dataset.namespace == "file" for dataset in datasets)
-        return await self._in_thread(file_stamps, datasets, read_at_s) if has_files else ()
 
     def _file(self, name: Name) -> Dataset:
         path = os.path.expanduser(name.name)  # noqa: PTH111 - never raises

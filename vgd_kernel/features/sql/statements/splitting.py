@@ -261,6 +261,11 @@ def tokens_of(sql: str, dialect: str) -> list[str]:
     return [match[0] for match in _TOKENS.get(dialect, _TOKENS["postgresql"]).finditer(sql)]
 
 
+def controls_transaction(sql: str, dialect: str) -> bool:
+    """Return whether a statement begins or ends a transaction."""
+    return not _TRANSACTIONS.isdisjoint(_words(sql, dialect)[:1])
+
+
 def is_blank(token: str) -> bool:
     """Return whether a token is whitespace or a comment."""
     return bool(_BLANK.match(token))
