@@ -293,6 +293,7 @@ class Hooks(NamedTuple):
         before_start: Runs before any feature has started.
         start: Resumes the stored work.
         after_start: Runs when all features have started.
+        drain: Lets running work finish before a planned stop.
         before_stop: Runs before any feature has stopped.
         stop: Stops the feature's work. Stored work resumes on the next start.
         follow_move: Updates the references to a file or folder that has moved.
@@ -302,6 +303,7 @@ class Hooks(NamedTuple):
     before_start: Callable[[], Awaitable[object] | None] | None = None
     start: Callable[[], Awaitable[object] | None] | None = None
     after_start: Callable[[], Awaitable[object] | None] | None = None
+    drain: Callable[[], Awaitable[object]] | None = None
     before_stop: Callable[[], Awaitable[object]] | None = None
     stop: Callable[[], Awaitable[object]] | None = None
     follow_move: Callable[[Move], Awaitable[object]] | None = None
@@ -411,6 +413,10 @@ class Platform:
     def has_work(self) -> bool:
         """Return whether a deployment is running, or a job is running or waiting."""
         return any(hooks.has_work() for hooks in self._hooks if hooks.has_work)
+
+    async def drain(self) -> None:
+        """Let running work finish, for a limited time. Call `stop` next."""
+        await _run_hooks(self._hooks[::-1], "drain")
 
     async def stop(self) -> None:
         """Stop runs and local workers. The desired state is stored, and resumes on restart."""

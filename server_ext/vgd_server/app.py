@@ -10,7 +10,7 @@ from typing import Any
 
 import jupyter_server
 from jupyter_server.extension.application import ExtensionApp
-from traitlets import Unicode
+from traitlets import Bool, Unicode
 
 from vgd_kernel.feature import extended
 from vgd_kernel.model.errors import PlatformError
@@ -49,6 +49,7 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
     state_dir = Unicode(
         "", config=True, help="Folder for deployments and jobs. Defaults to VGD_STATE_DIR."
     )
+    waits_for_jobs = Bool(True, config=True, help="Wait for running jobs before stopping.")
 
     @without_collector()  # this and the next one import much
     def _link_jupyter_server_extension(self, serverapp: Any) -> None:
@@ -123,6 +124,8 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         return bool(self.settings[SETTING].has_work())
 
     async def stop_extension(self) -> None:
+        if self.waits_for_jobs:
+            await self.settings[SETTING].drain()
         threading.Thread(target=_release_idle_threads, name="vgd-exit", daemon=True).start()
         await self.settings["vgd_moves"].close()
         await self.settings["vgd_intake"].close()

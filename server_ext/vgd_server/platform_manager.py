@@ -114,6 +114,11 @@ class PlatformManager:
         """Return whether this process has active deployments or jobs."""
         return self._platform is not None and self._platform.has_work()
 
+    async def drain(self) -> None:
+        """Let the running jobs of this process finish before it stops."""
+        if self._platform is not None:
+            await self._platform.drain()
+
     def note_activity(self) -> None:
         if self.has_work():
             times = self._serverapp.web_app.settings["last_activity_times"]

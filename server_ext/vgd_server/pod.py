@@ -55,6 +55,7 @@ def serve(host: str, folder: Path, *, has_authority: bool) -> None:
                 logging.getLogger(name).propagate = False
 
     config = configure(HeadlessConfig(str(folder), host=host, port=PORT, token=token), state="")
+    config.VGDServerApp.waits_for_jobs = True
     config.ServerApp.port_retries = 0
     config.ServerApp.allow_remote_access = True  # clients use the Service's name
     PodApp.launch_instance(argv=[], config=config)

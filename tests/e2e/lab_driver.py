@@ -74,7 +74,7 @@ class Lab:
 
     def start(self) -> None:
         """Start the server and wait until it answers."""
-        command = [*self.launcher, *self.options]
+        command = [*self.launcher, *self.options, "--VGDServerApp.waits_for_jobs=False"]
         extensions = self.extensions | (
             {} if self.collaborative else {"jupyter_server_ydoc": False}
         )

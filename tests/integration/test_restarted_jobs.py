@@ -1,6 +1,7 @@
 """A report that runs while its server ends is made again by the next one, at once."""
 
 import json
+import os
 import signal
 
 import pytest
@@ -9,6 +10,7 @@ from processes import is_alive, whole_lines
 from servers import TOKEN, always_up
 from waiting import until
 
+from vgd_kernel import Flow
 from vgd_kernel.services.client import Client
 
 pytestmark = pytest.mark.integration
@@ -60,3 +62,21 @@ async def test_a_report_outlives_that_its_server_is_killed_and_that_it_is_stoppe
         (run,) = client.runs(job)
         ended = client.wait_run(job, run["id"], timeout_s=PATIENCE_S)
         assert (ended["state"], ended["attempt"], ended["error"]) == ("succeeded", 3, "")
+
+
+@pytest.mark.exhaustive
+@pytest.mark.asyncio
+async def test_a_server_that_is_stopped_lets_its_job_finish(tmp_path):
+    flow = Flow("report")
+    flow.inject().python(REPORT + "Path('ended').touch()")
+    flow.save(tmp_path / "report.flow.json")
+    variables = {"VGD_WORKERS": "0", "VGD_JOB_WAIT_S": "120", "VGD_STATE_DIR": f"{tmp_path}/state"}
+    with always_up(tmp_path, os.environ | variables) as served, Client(served.api, TOKEN) as client:
+        client.run_job(client.create_job(str(tmp_path / "report.flow.json"), name="report")["id"])
+        await until(lambda: begun(tmp_path))
+        served.process.terminate()
+        served.next_line("Waiting up to 120 s for these jobs to finish: report.")
+        (tmp_path / "go").touch()
+        served.process.wait(PATIENCE_S)
+    assert (tmp_path / "ended").exists()
+    assert not any("is interrupted" in line for line in served.lines)

@@ -283,8 +283,12 @@ def repair(warehouse):
         warehouse.due["orders"].add(day)
     warehouse.client.backfill(warehouse.ids["orders"], date(11), date(12))
     assert warehouse.check().keys() >= {"unpaid.csv", "revenue.csv"}
+    [remark] = (x for x in warehouse.client.refresh_plan()["left_out"] if x["name"] == "visits")
+    assert f"already appended to visits for {date(7)}" in remark["reason"]
+    warehouse.client.run_job(warehouse.ids["visits"], due_time=date(7), append_again=True)
+    warehouse.check()
     effects = {x["name"]: x["effects"] for x in warehouse.client.refresh_plan()["steps"]}
-    assert effects.keys() == {*MARTS, "visits", "traffic", "stock"}
+    assert effects.keys() == {*MARTS, "stock"}
     assert effects["unpaid"] == [f"waits for payments, which has not run for {date(12)}"]
     warehouse.refresh()
     assert warehouse.check() == {"visits": "unknown", "traffic.csv": "unknown"}

@@ -136,7 +136,8 @@ def jp_server_config(tmp_path, monkeypatch):
             "jpserver_extensions": {"vgd_server": True, "jupyter_server_terminals": False},
             "allow_unauthenticated_access": False,
             "identity_provider_class": Named,
-        }
+        },
+        "VGDServerApp": {"waits_for_jobs": False},
     }
 
 

@@ -153,7 +153,8 @@ class Served:
 def always_up(folder: Path, environment: Mapping[str, str] | None = None) -> Served:
     """Start the server that keeps the jobs and deployments of a folder, with `TOKEN`."""
     (folder / "calendar.py").write_text("raise SystemExit('a file of the person, not a module')")
-    return Served(folder, environment={**(environment or os.environ), "VGD_ADMIN_TOKEN": TOKEN})
+    variables = {"VGD_JOB_WAIT_S": "0", **(environment or os.environ), "VGD_ADMIN_TOKEN": TOKEN}
+    return Served(folder, environment=variables)
 
 
 def jupyter_command(module: str) -> tuple[str, ...]:

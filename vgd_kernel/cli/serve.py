@@ -183,6 +183,7 @@ class ServedFolder:
             host=self.settings.network.http_host,
             port=main_port + 1 if main_port else 0,
             tells=True,
+            job_wait_s=self.settings.cluster.job_wait_s,
         )
         if token is not None:
             config = replace(config, token=token)

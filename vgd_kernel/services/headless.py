@@ -51,6 +51,7 @@ class HeadlessConfig:
         state: Its state folder; empty uses the settings, and None uses a temporary one.
         port: Port to listen on, or the next free one; 0 picks any.
         tells: Whether its log records are forwarded to the parent's log.
+        job_wait_s: How long it may wait for running jobs when it stops.
     """
 
     root: str
@@ -59,6 +60,7 @@ class HeadlessConfig:
     port: int = 0
     token: str = field(default_factory=lambda: secrets.token_urlsafe(24))
     tells: bool = False
+    job_wait_s: float = 0.0
 
 
 class PrestartedServer(NamedTuple):
@@ -128,6 +130,7 @@ class HeadlessServer:
         Raises:
             ServerError: It failed to start.
         """
+        self._stop_limit_s = STOP_LIMIT_S + order.job_wait_s
         self._process, self._log = waiting or spawn(order.root, environment, account)
         assert self._process.stdin is not None
         assert self._process.stdout is not None
@@ -190,11 +193,12 @@ class HeadlessServer:
     def close(self) -> None:
         """Stop the server and its workers; safe to call more than once."""
         atexit.unregister(self.close)
-        for pipe in (self._process.stdin, self._process.stdout):
-            if pipe is not None:
-                with contextlib.suppress(BROKEN_PIPE):
-                    pipe.close()
-        wait_or_kill(self._process, STOP_LIMIT_S)
+        assert self._process.stdin is not None
+        assert self._process.stdout is not None
+        with contextlib.suppress(BROKEN_PIPE):
+            self._process.stdin.close()
+        wait_or_kill(self._process, self._stop_limit_s)
+        self._process.stdout.close()  # only now, since its log names the jobs that it waits for
         with contextlib.suppress(FileNotFoundError):
             self._log.close()
 

@@ -195,6 +195,30 @@ async def test_only_its_own_retry_replaces_the_file_of_an_increment(schedule, ap
     assert await watermarks(schedule, job) == [at(2)]
 
 
+@pytest.mark.parametrize("how", ["new run", pytest.param("resume", marks=pytest.mark.long)])
+async def test_a_failed_increment_is_not_appended_again(schedule, api, root, how):
+    flow = Flow("load")
+    rows = new_orders(flow, api).select_columns(["id"]).write_table("orders.csv", append=True)
+    rows.sql(table="orders", file="dw.db").python(TROUBLE)
+    job = await create(schedule, flow)
+    for day in (1, 2) if how == "new run" else (1,):
+        api.orders.append(order(day, at(day)))
+        (root / "fail").touch()
+        failed = await run_once(schedule, job)
+        assert "not today" in failed.error
+    api.orders.append(order(3, at(3)))
+    if how == "resume":
+        assert (await run_once(schedule, job, resumes=failed.id)).state == "succeeded"
+    run = await run_once(schedule, job)
+    assert (run.state, await watermarks(schedule, job)) == ("succeeded", [at(3)])
+    with contextlib.closing(sqlite3.connect("dw.db")) as database:
+        stored = pd.read_sql("SELECT id FROM orders", database)
+    expected = [each["id"] for each in api.orders]
+    assert list(stored["id"]) == list(pd.read_csv("orders.csv")["id"]) == expected
+    datasets = schedule.datasets.view().map()["datasets"]
+    assert [(x["label"], reason["text"]) for x in datasets for reason in x["reasons"]] == []
+
+
 async def test_a_retry_from_the_failed_step_commits_the_watermark_once(schedule, api, root):
     flow = Flow("load")
     new_orders(flow, api).python(TROUBLE).write_table("orders.csv", append=True)

@@ -221,6 +221,23 @@ async def test_so_is_an_interrupted_run(begin, runner, finished, is_guarded):
         await schedule.run_now(job.id)
 
 
+async def test_a_stopping_server_waits_for_its_runs_and_names_the_rest(schedule, runner, caplog):
+    runner.is_guarded = True
+    runner.ends.clear()
+    job = await create(schedule)
+    started = await schedule.run_now(job.id)
+    await runner.began.wait()
+    await schedule.drain(0.01)
+    assert f"Waiting up to 0.01 s for these jobs to finish: {job.name}." in caplog.text
+    assert f"Job {job.name} is interrupted for {DAY}" in caplog.text
+    assert "The next start repeats it." in caplog.text
+    caplog.clear()
+    runner.ends.set()
+    await schedule.drain(60)
+    assert (await schedule.run(job.id, started.id)).state == "succeeded"
+    assert "interrupted" not in caplog.text
+
+
 async def test_a_held_queue_starts_its_runs_when_the_time_is_over(schedule, clock, finished):
     job = await create(schedule)
     await schedule.hold(60)

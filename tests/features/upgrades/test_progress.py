@@ -1,8 +1,14 @@
 """Which devices an upgrade takes next, and what it reports."""
 
+from types import SimpleNamespace
+
+import pytest
+
 from vgd_kernel.features.deployments.rollouts.waves import Waves
+from vgd_kernel.features.jobs.model import Job
 from vgd_kernel.features.upgrades.progress import DeviceProgress, Upgrade
 from vgd_kernel.features.upgrades.release import Release
+from vgd_kernel.features.upgrades.service import Driver, JobWait
 from vgd_kernel.services.cluster.card import WorkerCard
 
 
@@ -123,3 +129,36 @@ def test_a_canceled_upgrade_ends_when_the_device_on_trial_is_back():
     upgrade.devices["a"].become("rolled-back")
     upgrade.step(online, 1)
     assert upgrade.state == "canceled"
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(
+    ("site", "limit_s", "reason"),
+    [
+        ("north", 60, "waiting up to 60 s for these jobs to finish: load"),
+        ("north", 0, "restarting, which interrupts load"),
+        ("south", 60, "restarting"),
+    ],
+)
+async def test_a_device_restarts_when_its_jobs_have_had_their_time(site, limit_s, reason):
+    placement = {"labels": {"site": site}}
+    job = Job(id="1", name="load", target="load.ipynb", created=0, placement=placement)
+    online, steps = cards("a", labels={"site": "north"}), []
+
+    async def running():
+        return [(job, None)]
+
+    async def request(_, step, **fields):
+        steps.append(step)
+        return {"phase": "installed"} if step == "status" else []
+
+    async def nothing(*_):
+        pass
+
+    leading = SimpleNamespace(held=nothing, write=nothing)
+    server = SimpleNamespace(controller=SimpleNamespace(leading=leading, labeled=lambda x: x))
+    upgrade, table = begin(online), SimpleNamespace(put=None)
+    driver = Driver(upgrade, server, table, None, lambda: True, JobWait(running, limit_s))
+    await driver._take_turn(SimpleNamespace(card=online["a"], request=request))
+    assert upgrade.devices["a"].reason == reason
+    assert ("activate" in steps) == reason.startswith("restarting")

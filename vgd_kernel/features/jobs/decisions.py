@@ -168,12 +168,6 @@ def next_try_s(job: Job, run: JobRun) -> float | None:
     return backoff_s(run.attempt - 1, retries.delay_s, retries.most_s, factor=retries.factor)
 
 
-def fills_failed_runs(run: JobRun) -> bool:
-    """Return whether a run is for a given due time, and so completes the failed runs for that."""
-    is_new = not (run.resumes or run.retry_of or run.within)
-    return bool(run.backfill) or (is_new and abs(run.scheduled - run.due_s) >= 1)
-
-
 def overwrite_warning(retried: JobRun, runs: Iterable[JobRun]) -> str:
     """Return a warning if a manual retry may overwrite the files of one of a job's newer runs."""
     newer = [

@@ -11,7 +11,6 @@ from typing import Any, Protocol, TypeVar
 from vgd_kernel.features.jobs.datasets.revisions import revision_of, uses_due_time
 from vgd_kernel.features.jobs.decisions import (
     Limits,
-    fills_failed_runs,
     follows,
     new_run,
     next_try_s,
@@ -19,7 +18,16 @@ from vgd_kernel.features.jobs.decisions import (
 from vgd_kernel.features.jobs.follow_up import completed_days, day_update
 from vgd_kernel.features.jobs.histories import trim_histories
 from vgd_kernel.features.jobs.launcher import RunLauncher, reason_of
-from vgd_kernel.features.jobs.model import ALREADY_APPENDED, Job, JobRun, Progress, RunState
+from vgd_kernel.features.jobs.model import (
+    ALREADY_APPENDED,
+    COMPLETION,
+    ENDED,
+    Job,
+    JobRun,
+    Progress,
+    RunState,
+    fills_failed_runs,
+)
 from vgd_kernel.features.jobs.notifier import Notifier, notices
 from vgd_kernel.features.jobs.outside_values import message_refusal
 from vgd_kernel.features.jobs.repeats import RepeatGuard
@@ -41,8 +49,16 @@ STOPPED = "The server stopped during the run."
 
 MOVED = "The folder of this run was moved or renamed while it ran. Run the job again."
 
+NOT_COMPLETED = (
+    "No new rows were loaded, because the rows that a failed run has appended must pass the "
+    "other steps first. Fix the error, and run the job again."
+)
+
 MAX_RESTARTS = 3
 """Extra attempts for a run that a stopping server interrupts; the run may be the cause."""
+
+HOLD_S = 600.0
+"""Time for a server to stop after it has waited for its runs."""
 
 WRITE_AGAIN_S = 5.0
 """Delay before retrying a failed write to the store."""
@@ -111,6 +127,7 @@ class Execution:
         self._begun: dict[str, JobRun] = {}
         self._cancelled: dict[str, str] = {}
         self._ends: dict[str, asyncio.Event] = {}
+        self._is_stopping = False
         self._closing = asyncio.Event()
         # Two parents that end together would each see the other as running, and start nothing.
         self._ending = asyncio.Lock()
@@ -133,6 +150,13 @@ class Execution:
             if again is not None:
                 self._wait(job, run, again, is_retry=was_running or run.attempt > 1)
         self.start_ready()
+
+    async def drain(self, wait_s: float) -> None:
+        """Start no more runs, and wait for the active ones, for a server that is stopping."""
+        self._is_stopping = True
+        self.hold(wait_s + HOLD_S)
+        if self._tasks:
+            await asyncio.wait(self._tasks.values(), timeout=wait_s)
 
     async def close(self) -> None:
         """Cancel active runs; the next server recovers them as it would after a crash."""
@@ -204,9 +228,10 @@ class Execution:
                 await self._ended(run, "cancelled", error=reason)
             self.start_ready()  # later runs may have waited for its retry
         elif run_id in self._tasks:
-            self._cancelled[run_id] = reason
-            if run_id in self._active:
-                self._active[run_id].cancel()
+            for id in (id for id, task in self._tasks.items() if task is self._tasks[run_id]):
+                self._cancelled[id] = reason  # a completion shares the task of its new run
+                if id in self._active:
+                    self._active[id].cancel()
             await asyncio.wait({self._tasks[run_id]})
             await self.cancel(run_id, reason)  # it may just have failed, and wait for a retry
 
@@ -232,20 +257,44 @@ class Execution:
                 run = await asyncio.to_thread(self._store[RunTable].get, waiting.run)
             if row is not None and run is not None:  # else it was removed meanwhile
                 job = row.job
-                again = await self._try(job, run)
+                if await self._complete_failed_load(job, run):
+                    again = await self._try(job, run)
         except ClosingError:
             pass
         except Exception:  # boundary: the other runs continue
             logger.exception("Run %s of job %s failed unexpectedly", waiting.run, waiting.job)
         finally:
-            del self._tasks[waiting.run]
-            self._begun.pop(waiting.run, None)
-            self._cancelled.pop(waiting.run, None)
+            self._forget(waiting.run)
             self.line.ended(waiting.job, is_backfill=waiting.is_backfill)
             if again is not None and job is not None and run is not None:
                 self._wait(job, run, again, is_retry=True)
             self.start_ready()
             self.changed.set()
+
+    def _forget(self, run_id: str) -> None:
+        del self._tasks[run_id]
+        self._begun.pop(run_id, None)
+        self._cancelled.pop(run_id, None)
+
+    async def _complete_failed_load(self, job: Job, run: JobRun) -> bool:
+        """Finish an increment that a failed run has appended; return whether a run may begin."""
+        if run.folder or run.resumes or run.append_again or run.cause == COMPLETION:
+            return True
+        if (first := await asyncio.to_thread(self.repeats.completion, job, run)) is None:
+            return True
+        await self.write(partial(self._store[RunTable].add, first))
+        self._tasks[first.id], self._ends[first.id] = self._tasks[run.id], asyncio.Event()
+        try:
+            await self._try(job, first)
+        finally:
+            self._forget(first.id)
+        ended = await asyncio.to_thread(self._store[RunTable].get, first.id)
+        if ended is None or ended.state not in ENDED:  # the next server continues both
+            return False
+        if ended.state != "succeeded":
+            facts = ended.model_dump(include={"failed_step", "error_type"})
+            await self._ended(run, ended.state, error=f"{ended.error}\n{NOT_COMPLETED}", **facts)
+        return ended.state == "succeeded"
 
     async def _try(self, job: Job, run: JobRun) -> float | None:
         """Make one attempt and store its outcome; return the time of the retry, if any."""
@@ -303,6 +352,8 @@ class Execution:
             await self.write(partial(self.repeats.record, job, run))
             await self._ended(run, "cancelled", error=reason, **left)
         elif (error := task.exception()) is not None:
+            if self._is_stopping:  # it may have needed this server, or got the same signal
+                return None
             return await self._failed(job, _with_failure(run, error), reason_of(job, error))
         else:
             facts = task.result()
@@ -318,7 +369,12 @@ class Execution:
         """Run the target from the job's watermarks, and return the facts for `_ended`."""
         folder = self._launcher.root / run.folder
         overrides = await asyncio.to_thread(self._launcher.overrides, job, run)
-        await asyncio.to_thread(self._store[WatermarkTable].begin_attempt, job, folder, overrides)
+        earlier = None
+        if run.attempt == 1 and (run.resumes or run.cause == COMPLETION):
+            earlier = await asyncio.to_thread(self._store[RunTable].get, resumes or fills[0])
+        continued = earlier and self._launcher.root / earlier.folder
+        begin = self._store[WatermarkTable].begin_attempt
+        await asyncio.to_thread(begin, job, folder, overrides, continued)
         facts = await self._launcher.call(job, run, resumes, fills)
         watermarks = await asyncio.to_thread(WatermarkLog(folder / WATERMARKS).read)
         warning = watermarks.after_logged(facts["warning"])
@@ -341,7 +397,7 @@ class Execution:
         """Store a failed attempt; return the time of the retry, if any."""
         run = run.model_copy(update=await asyncio.to_thread(self._launcher.leftovers, job, run))
         await self.write(partial(self.repeats.record, job, run))
-        wait_s = next_try_s(job, run)
+        wait_s = None if run.cause == COMPLETION else next_try_s(job, run)
         if wait_s is not None and (
             reason := await asyncio.to_thread(self.repeats.reason_not_to_repeat, run)
         ):
@@ -401,7 +457,8 @@ class Execution:
                 revealed = run.model_copy(update={"results": run.results | unmasked})
                 following, absorbing = await self._follow_up(job, revealed, after)
                 before = await asyncio.to_thread(self._store[RunTable].last_end, job.id)
-                pending = notices(job, run, before)
+                is_reported = run.cause != COMPLETION or state == "succeeded"  # else the new run is
+                pending = notices(job, run, before) if is_reported else []
                 next_runs = [each for _, each in following]
                 days = day_update(job, run, after, absorbing)
                 end = partial(self._store[RunTable].end, run, job.keep, next_runs, pending)
@@ -433,6 +490,8 @@ class Execution:
     ) -> tuple[list[tuple[Job, JobRun]], list[JobRun]]:
         """Return the new runs that a run's end triggers, and the queued ones that absorb it."""
         if run.refresh and run.state == "succeeded":  # its plan says which of them run
+            return [], []
+        if run.cause == COMPLETION:  # they follow the new run
             return [], []
         starting = [each for each in followers if follows(each, run.state)]
         following = self.new_runs(starting, f"after {job.name}", run.results, after=run)

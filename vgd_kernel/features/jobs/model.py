@@ -23,6 +23,9 @@ AttachmentKind = Literal["html", "pdf", "tables"]
 ENDED = frozenset({"succeeded", "failed", "cancelled", "skipped"})
 """States in which a run does not change any more."""
 
+COMPLETION = "completing a failed load"
+"""The cause of a run that finishes the increment of a failed one, before a new run begins."""
+
 ALREADY_APPENDED = "Already appended"
 """The ``error_type`` of a run that was refused because another has loaded its day."""
 
@@ -505,3 +508,15 @@ def utc_text(epoch_s: float) -> str:
     '1970-01-01 00:00:00 UTC'
     """
     return datetime.fromtimestamp(epoch_s, UTC).strftime("%Y-%m-%d %H:%M:%S UTC")
+
+
+def fills_failed_runs(run: JobRun) -> bool:
+    """Return whether a run is for a given due time, and so completes the failed runs for that."""
+    is_new = not (run.resumes or run.retry_of or run.within)
+    is_for_a_time = is_new and abs(run.scheduled - run.due_s) >= 1
+    return bool(run.backfill) or is_for_a_time or run.cause == COMPLETION
+
+
+def continues_failed_runs(run: JobRun) -> bool:
+    """Return whether a run skips the recorded appends of the failed runs for its due time."""
+    return bool(run.resumes or run.retry_of) or fills_failed_runs(run)

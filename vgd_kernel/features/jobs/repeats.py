@@ -3,22 +3,32 @@
 A job with a schedule appends once for each *period* and set of parameters. The period is the day,
 or the due time if the schedule has several times a day. A job that follows the successes of others
 has their schedule. Any other job, and a load with a watermark, may run any number of times.
+If such a load fails after an append, its next run is preceded by one that completes that increment.
 """
 
 import hashlib
 import json
+import secrets
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
-from vgd_kernel.features.jobs.decisions import fills_failed_runs
 from vgd_kernel.features.jobs.launcher import RunLauncher
-from vgd_kernel.features.jobs.model import Job, JobRun, JobTrigger, TimeTrigger, parents_of
+from vgd_kernel.features.jobs.model import (
+    COMPLETION,
+    Job,
+    JobRun,
+    JobTrigger,
+    TimeTrigger,
+    continues_failed_runs,
+    parents_of,
+)
 from vgd_kernel.features.jobs.running.flow_parameters import STARTING, read_flow
 from vgd_kernel.features.jobs.running.folder import APPENDS
 from vgd_kernel.features.jobs.store.appends import Appended, AppendTable
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
+from vgd_kernel.features.jobs.store.watermarks import WatermarkTable
 from vgd_kernel.features.jobs.timetable import (
     day_around,
     due_between,
@@ -84,6 +94,27 @@ class RepeatGuard:
             )
         return ""
 
+    def completion(self, job: Job, run: JobRun) -> JobRun | None:
+        """Return a run that must precede a new one, which would append a failed increment again."""
+        failed = self._store[RunTable].last_attempted(job.id)
+        if failed is None or failed.state == "succeeded":
+            return None
+        folder = self._launcher.root / failed.folder
+        watermarks = WatermarkLog(folder / WATERMARKS).read()
+        if not watermarks.proposed or watermarks.overrides or self._launcher.overrides(job, run):
+            return None
+        if not run_appends(folder / APPENDS) or self.reason_not_to_repeat(failed):
+            return None
+        if self._store[WatermarkTable].has_moved_since(job.id, folder):
+            return None
+        supplied = {k: v for k, v in failed.parameters.items() if k in failed.supplied}
+        return JobRun(
+            id=secrets.token_hex(8), job=job.id, cause=COMPLETION,
+            scheduled=run.scheduled - 0.001,  # the new run stays the job's last one
+            due_time=failed.due_time, due_parameter=failed.due_parameter,
+            parameters=job.parameters | supplied, supplied=failed.supplied,
+        )  # fmt: skip
+
     def _writes(self, run: JobRun) -> list[DatasetAccess]:
         """Return a run's writes, except those in its own folder, which no other run shares."""
         folder = self._launcher.root / run.folder
@@ -124,7 +155,7 @@ class RepeatGuard:
 
     def _continued(self, job: Job, run: JobRun) -> set[str]:
         """Return the IDs of the failed runs whose appends a new run skips."""
-        if not (run.resumes or run.retry_of or fills_failed_runs(run)):
+        if not continues_failed_runs(run):
             return set()
         runs = self._store[RunTable]
         failed = filter(None, map(runs.get, runs.failed_for(job, run)))

@@ -82,6 +82,7 @@ def setup(platform: Platform) -> Hooks:
     return Hooks(
         before_start=lambda: platform.migrate("jobs", MIGRATIONS),
         start=start,
+        drain=partial(schedule.drain, settings.cluster.job_wait_s),
         stop=stop,
         follow_move=schedule.follow_move,
         has_work=lambda: store[JobTable].waits() or bool(store[RunTable].unfinished()),

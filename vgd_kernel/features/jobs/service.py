@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import json
+import logging
 import secrets
 import time
 from collections.abc import Callable, Mapping
@@ -62,6 +63,9 @@ READ_ONLY = frozenset({"id", "owner", "created"})
 def allow_all(_: str) -> str | None:
     """Let every owner run jobs."""
     return None
+
+
+logger = logging.getLogger(__name__)
 
 
 class Schedule:
@@ -428,13 +432,25 @@ class Schedule:
     async def hold(self, seconds: float) -> dict[str, str]:
         """Start no runs for a while; return why active runs would fail in a restart, by ID."""
         self._execution.hold(seconds)
-        reasons = {}
-        for run, _ in await asyncio.to_thread(self._store[RunTable].unfinished):
-            if run.state == "running" and (
-                row := await asyncio.to_thread(self._store[JobTable].get, run.job)
-            ):
-                reasons[run.id] = await self._execution.reason_not_to_repeat(row.job, run)
+        reason_of = self._execution.reason_not_to_repeat
+        reasons = {run.id: await reason_of(job, run) for job, run in await self.running()}
         return {run: reason for run, reason in reasons.items() if reason}
+
+    async def running(self) -> list[tuple[Job, JobRun]]:
+        """Return the active runs with their jobs."""
+        unfinished = await asyncio.to_thread(self._store[RunTable].unfinished)
+        jobs = {row.job.id: row.job for row in await asyncio.to_thread(self._store[JobTable].all)}
+        return [(jobs[x.job], x) for x, _ in unfinished if x.state == "running" and x.job in jobs]
+
+    async def drain(self, wait_s: float) -> None:
+        """Wait for the running jobs before the server stops, and log those that it interrupts."""
+        if names := ", ".join(dict.fromkeys(job.name for job, _ in await self.running())):
+            logger.warning("Waiting up to %g s for these jobs to finish: %s.", wait_s, names)
+        await self._execution.drain(wait_s)
+        for job, run in await self.running():
+            reason = await self._execution.reason_not_to_repeat(job, run)
+            fate = f"It will not be repeated. {reason}" if reason else "The next start repeats it."
+            logger.warning("Job %s is interrupted for %s. %s", job.name, run.due_time, fate)
 
     async def retry(self, job: Job, failed: JobRun, history: Path, *, cause: str) -> JobRun:
         """Queue a run that continues a failed one, for the same due time and parameters.

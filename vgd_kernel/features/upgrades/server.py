@@ -4,6 +4,7 @@ from vgd_kernel.app import Hooks, Platform
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.devices.service import Devices
 from vgd_kernel.features.environments.cache import Cache
+from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.features.monitoring.collector import Collector
 from vgd_kernel.features.upgrades.store import UpgradeTable
 
@@ -13,10 +14,11 @@ def is_in_use(platform: Platform) -> bool:
 
 
 def setup(platform: Platform) -> Hooks:
-    from vgd_kernel.features.upgrades.service import Upgrades
+    from vgd_kernel.features.upgrades.service import JobWait, Upgrades
 
     table, cache = platform.store[UpgradeTable], Cache.of(platform.settings)
-    upgrades = Upgrades(platform[Deployments], platform[Devices], table, cache)
+    jobs = JobWait(platform[Schedule].running, platform.settings.cluster.job_wait_s)
+    upgrades = Upgrades(platform[Deployments], platform[Devices], table, cache, jobs)
     platform.provide(upgrades=upgrades)
     platform[Collector].add_source(upgrades.samples)
     return Hooks(start=upgrades.resume, stop=upgrades.close, has_work=upgrades.is_running)

@@ -5,8 +5,8 @@ import logging
 import secrets
 import sqlite3
 import time
-from collections.abc import Callable, Iterable
-from typing import Annotated, Any
+from collections.abc import Awaitable, Callable, Iterable
+from typing import Annotated, Any, NamedTuple
 
 from pydantic import Base64Bytes, BaseModel, ConfigDict, Field
 
@@ -20,13 +20,14 @@ from vgd_kernel.features.devices.service import Devices
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.locks import Lock
 from vgd_kernel.features.environments.transfer import send_wheels
+from vgd_kernel.features.jobs.model import Job, JobRun
 from vgd_kernel.features.upgrades.eligibility import UPGRADE
 from vgd_kernel.features.upgrades.progress import UNDER_WAY, DeviceProgress, Upgrade
 from vgd_kernel.features.upgrades.release import Release, from_index, from_wheel, lock_for
 from vgd_kernel.features.upgrades.store import HISTORY, UpgradeTable
 from vgd_kernel.model.errors import FlowError, VgdError, WorkerLostError
 from vgd_kernel.services.cluster import handshake
-from vgd_kernel.services.cluster.card import describe_labels
+from vgd_kernel.services.cluster.card import WorkerCard, describe_labels
 from vgd_kernel.services.telemetry.snapshot import Sample
 from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
 
@@ -43,6 +44,22 @@ MAX_INSTALLS = 3
 logger = logging.getLogger(__name__)
 
 
+class JobWait(NamedTuple):
+    """Lists the running jobs, and says how long the restart of a worker waits for its own."""
+
+    running: Callable[[], Awaitable[list[tuple[Job, JobRun]]]]
+    limit_s: float
+
+    async def names_on(self, card: WorkerCard) -> str:
+        """Return the names of the running jobs whose placement allows a worker."""
+        placements = {job.name: job.placement for job, _ in await self.running()}
+        return ", ".join(
+            name
+            for name, x in placements.items()
+            if x and x.names_a_worker and card.matches(x.labels)
+        )
+
+
 class Driver:
     """Drives one upgrade to completion. Call all methods on one event loop."""
 
@@ -53,10 +70,12 @@ class Driver:
         table: UpgradeTable,
         cache: Cache,
         is_busy: Callable[[], bool],
+        jobs: JobWait,
     ) -> None:
         """``is_busy`` says whether any upgrade is running or about to start."""
         self.upgrade, self._is_busy = upgrade, is_busy
         self._controller, self._table, self._cache = deployments.controller, table, cache
+        self._jobs, self._job_deadlines = jobs, dict[str, float]()
         self._saved: object = None
         self._saving, self._resolving = asyncio.Lock(), asyncio.Lock()
         self._transfers = asyncio.Semaphore(TRANSFERS)
@@ -136,13 +155,21 @@ class Driver:
             device.flows = status.get("flows", device.flows)
             device.become("verifying", reason)
         elif phase == "restarting":
-            device.reason = "restarting"
+            device.reason = device.reason or "restarting"
         elif not upgrade.may_proceed:
             if phase != "absent":
                 await self._ask(link, "discard")
             device.become("canceled", "The upgrade stopped before it was restarted.")
         elif phase == "installed":
-            device.become("verifying", "restarting")
+            if jobs := await self._jobs.names_on(self._controller.labeled(link.card)):
+                now, limit_s = time.monotonic(), self._jobs.limit_s
+                if now < self._job_deadlines.setdefault(name, now + limit_s):
+                    device.reason = f"waiting up to {limit_s:g} s for these jobs to finish: {jobs}"
+                    return
+                logger.warning("The upgrade of %s interrupts these jobs: %s.", name, jobs)
+            device.become(
+                "verifying", f"restarting, which interrupts {jobs}" if jobs else "restarting"
+            )
             await self.save()
             times = upgrade.model_dump(include={"timeout_s", "soak_s"})
             device.flows = await self._ask(link, "activate", **times)
@@ -235,9 +262,14 @@ class Upgrades:
     """Manages a server's upgrades, one at a time. Call all methods on one event loop."""
 
     def __init__(
-        self, deployments: Deployments, devices: Devices, table: UpgradeTable, cache: Cache
+        self,
+        deployments: Deployments,
+        devices: Devices,
+        table: UpgradeTable,
+        cache: Cache,
+        jobs: JobWait,
     ) -> None:
-        self._deployments, self._devices = deployments, devices
+        self._deployments, self._devices, self._jobs = deployments, devices, jobs
         self._table, self._cache = table, cache
         self._drivers: list[Driver] = []
         self._runs: dict[Driver, asyncio.Task[None]] = {}
@@ -325,7 +357,9 @@ class Upgrades:
         return upgrade.to_json()
 
     def _driver_of(self, upgrade: Upgrade) -> Driver:
-        return Driver(upgrade, self._deployments, self._table, self._cache, self._is_busy)
+        return Driver(
+            upgrade, self._deployments, self._table, self._cache, self._is_busy, self._jobs
+        )
 
     def _is_busy(self) -> bool:
         return self._starting.locked() or self.is_running()

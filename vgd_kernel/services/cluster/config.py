@@ -23,6 +23,8 @@ class ClusterSettings(BaseModel):
     scheduler: str = ""
     """Address of an existing Dask scheduler (``tcp://host:port``); if empty, a built-in cluster is
     started."""
+    job_wait_s: Seconds = Field(default=60.0, ge=0)
+    """How long a server that is stopped, and the upgrade of a worker, wait for running jobs."""
     tasks: str = ""
     """Dask cluster for nodes that run on ``dask``: the address of a shared one, or
     ``gateway+http://…`` for a Dask Gateway that gives each user their own. Defaults to the cluster

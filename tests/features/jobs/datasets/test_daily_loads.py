@@ -238,7 +238,7 @@ async def test_a_refresh_skips_a_day_that_is_appended_and_runs_a_missing_one(war
     assert warehouse.outdated() == {}
 
 
-async def test_a_plan_says_that_it_doubles_what_a_failed_run_has_appended(warehouse):
+async def test_a_refresh_does_not_repeat_what_a_failed_run_has_appended(warehouse):
     def load(work):
         work.write("load", "append")
         if len(warehouse.ran) == 2:
@@ -246,9 +246,25 @@ async def test_a_plan_says_that_it_doubles_what_a_failed_run_has_appended(wareho
 
     await warehouse.add("load", load, trigger=NIGHTLY | {"parameter": "day"})
     await nights(warehouse)
-    effect = f"doubles the rows that a failed run has added to load for {SECOND}"
-    assert await effects(warehouse) == {"load": ["appends to load", effect]}
-    await warehouse.refresh(confirm="load")
+    plan = await warehouse.schedule.refreshes.plan()
+    assert f"already appended to load for {SECOND}, which" in plan.left_out[0]["reason"]
+    assert (plan.steps, warehouse.outdated()) == ([], {"load": "failed"})
+    await warehouse.schedule.run_now(warehouse.ids["load"], due_time=SECOND, append_again=True)
+    await warehouse.idle()
+    assert warehouse.outdated() == {"load": "doubled"}
+
+
+async def test_an_increment_that_is_appended_again_after_a_caught_error_is_marked(warehouse):
+    def load(work):
+        work.write("load", "append")
+        proposed = {"source": Watermark("step", "id", "1", [])}
+        entry = RunWatermarks(proposed=proposed, held={"source": "a later step"})
+        WatermarkLog(work.folder / WATERMARKS).add(entry)
+
+    await warehouse.add("load", load, trigger=NIGHTLY)
+    await warehouse.go("load", FIRST)
+    assert warehouse.outdated() == {}
+    await warehouse.go("load", SECOND)
     assert warehouse.outdated() == {"load": "doubled"}
 
 

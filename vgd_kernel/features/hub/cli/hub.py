@@ -52,7 +52,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="system account to create for running group spaces (default: vgd-spaces)",
     )  # fmt: skip
     verbs.add_parser("start", help="start the hub in the background, if it is not running")
-    verbs.add_parser("stop", help="stop the hub, including users' servers, jobs and deployments")
+    stop = verbs.add_parser(
+        "stop", help="stop the hub, including users' servers, jobs and deployments"
+    )
     verbs.add_parser("status", help="show whether the hub is running; exits with 1 if it is not")
     restart = verbs.add_parser(
         "restart", help="restart the hub while deployments and kernels keep running"
@@ -67,8 +69,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     rotate.add_argument(
         "--password", action="store_true", help="also generate a new shared password"
     )
-    add_wait(restart)
-    add_wait(rotate)
+    for each in (stop, restart, rotate):
+        add_wait(each)
     inside = verbs.add_parser("exec", help="run a command as a space, in its folder")
     inside.add_argument("name", metavar="SPACE", help="user name or @GROUP")
     inside.add_argument("words", nargs=argparse.REMAINDER, metavar="COMMAND", help="such as vgd ps")
@@ -103,6 +105,8 @@ def run(arguments: argparse.Namespace) -> int:
             case "start":
                 _start(folder, settings, process, {}, arguments)
             case "stop":
+                if hub := process.running():
+                    _drain_spaces(folder, settings, hub, arguments.wait)
                 process.stop()
             case "restart" | "rotate":
                 _restart(arguments, folder, settings, process)

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from pydantic import BaseModel, ConfigDict
 
-from vgd_kernel.features.jobs.model import JobRun
+from vgd_kernel.features.jobs.model import JobRun, continues_failed_runs
 from vgd_kernel.toolkit.runtime.datasets import DatasetAccess
 from vgd_kernel.toolkit.runtime.path_templates import DATE
 
@@ -75,6 +75,7 @@ class RecordedRun(_Record):
         revision: That of its job's steps.
         supplied: The parameters that did not come from its job, with the one for the due time.
         parameters: The `parameters_digest` of the others.
+        is_held: A caught error kept its watermark from advancing.
     """
 
     state: str
@@ -85,6 +86,7 @@ class RecordedRun(_Record):
     revision: str = ""
     supplied: tuple[str, ...] = ()
     parameters: str = ""
+    is_held: bool = False
 
 
 class Write(_Record):
@@ -156,6 +158,7 @@ def with_run(
     doubled: Collection[str] = (),
     *,
     has_watermark: bool = False,
+    is_held: bool = False,
     uses_due_time: bool = False,
     period: str = "",
 ) -> JobDatasets:
@@ -174,6 +177,7 @@ def with_run(
         revision=run.revision,
         supplied=supplied,
         parameters=parameters_digest(run.parameters, supplied),
+        is_held=is_held,
     )
     by_dataset: dict[str, list[DatasetAccess]] = {}
     for access in sorted(accesses, key=lambda each: each.time):
@@ -188,8 +192,9 @@ def with_run(
             # a new run starts where a failed one did, unless it has a day or an input of its own
             before = record.runs[last.run]
             is_same_input = has_watermark or not (last.days or run.supplied)
-            is_new = before.due_time != run.due_time
-            is_repeat |= before.state in ("failed", "cancelled") and is_new and is_same_input
+            is_new = before.due_time != run.due_time or not continues_failed_runs(run)
+            has_failed = before.state in ("failed", "cancelled")
+            is_repeat |= (is_new if has_failed else before.is_held) and is_same_input
         writes[name] = _next_write(
             writes.get(name),
             steps,

@@ -61,8 +61,8 @@ class Refresh(BaseModel):
         return self.model_dump(exclude={"cause": True, "steps": {"__all__": {"repeats"}}})
 
 
-type Loaded = Callable[[Step, Job], Mapping[str, bool]]
-"""Returns the datasets that have a step's rows already, each with whether that run succeeded."""
+type Loaded = Callable[[Step, Job], Collection[str]]
+"""Returns the datasets to which a step would append rows that they have already."""
 
 
 def plan_refresh(view: View, days: RunDays, loaded: Loaded, names: Collection[str] = ()) -> Refresh:
@@ -193,8 +193,14 @@ def _steps(
         parents = [each.due_time for each in after if each.job in parents_of(status.job.trigger)]
         due_times = {max([due_time, *parents], key=_seconds): main}
     for name, each in causes.items():  # a job may write a file for each day
-        if (write := record.writes.get(name)) and write.days and write.access.mode == "replace":
-            for reason in each if write.run not in record.recent else ():
+        write = record.writes.get(name)
+        if (
+            write
+            and write.days
+            and write.access.mode == "replace"
+            and write.run not in record.recent
+        ):
+            for reason in each:
                 due_times.setdefault(reason.due_time, reason)
 
     names = list(dict.fromkeys(each.name for each in after))
@@ -227,21 +233,14 @@ def _without_repeats(
         return any(each.job == id for each in writers) and not (is_replaced or is_missing)
 
     kept: list[Step] = []
-    skipped, partial, labels = list[str](), list[str](), set[str]()
+    skipped, labels = list[str](), set[str]()
     for step in steps:
-        appends = {k: v for k, v in loaded(step, states.jobs[id].job).items() if keeps_rows(k)}
-        labels |= {view.labels[name] for name in appends}
-        if any(appends.values()):
+        if datasets := list(filter(keeps_rows, loaded(step, states.jobs[id].job))):
+            labels.update(view.labels[name] for name in datasets)
             skipped.append(step.due_time)
         else:
             kept.append(step)
-            partial += [step.due_time] if appends else []
     names = ", ".join(sorted(labels))
-    for step in kept if partial else ():  # a job is confirmed as a whole
-        step.effects = [
-            *step.effects,
-            f"doubles the rows that a failed run has added to {names} for {dates_text(partial)}",
-        ]
     remark = (
         f"It has already appended to {names} for {dates_text(skipped)}, which a refresh does not "
         "repeat. To reload a day, delete its rows, run the job for it with append_again=True "
@@ -283,9 +282,8 @@ def _stale_days(
 
 def _effects(view: View, id: str) -> list[str]:
     """Return what a run of a job would repeat, as far as its recent runs show."""
-    record = view.states.lineage.records.get(id)
-    runs = [record.runs[each] for each in record.recent] if record else []
-    writes = record.writes.items() if record else ()
+    record = view.states.lineage.records.get(id) or JobDatasets()
+    runs, writes = [record.runs[each] for each in record.recent], record.writes.items()
     effects = [f"appends to {view.labels[n]}" for n, w in writes if w.access.mode == "append"]
     effects += [f"sends to {send.dataset}" for run in runs for send in run.sends]
     is_known = any(run.state == "succeeded" for run in runs) and not any(r.unknown for r in runs)

@@ -169,13 +169,9 @@ class Refreshes:
             parameters=parameters, supplied=tuple(supplied),
         )  # fmt: skip
 
-    def _loaded(self, step: Step, job: Job) -> dict[str, bool]:
-        """See `Loaded`. A run that has expired counts as a success."""
-        loaded: dict[str, bool] = {}
-        for each in self._execution.repeats.earlier(job, self._new_run(Refresh(), step, job)):
-            run = self._store[RunTable].get(each.run)
-            loaded[each.dataset] = loaded.get(each.dataset) or not run or run.state == "succeeded"
-        return loaded
+    def _loaded(self, step: Step, job: Job) -> set[str]:
+        run = self._new_run(Refresh(), step, job)
+        return {each.dataset for each in self._execution.repeats.earlier(job, run)}
 
     def _results_of_parents(self, job: Job) -> dict[str, Any]:
         """Return the latest results of the jobs that a job follows, as its trigger passes them."""

@@ -25,6 +25,7 @@ class RunDatasets:
     accesses: Sequence[DatasetAccess]
     doubled: Collection[str] = ()
     has_watermark: bool = False
+    is_held: bool = False
     uses_due_time: bool = False
     period: str = ""
 
@@ -32,16 +33,19 @@ class RunDatasets:
     def read(cls, root: Path, run: JobRun) -> RunDatasets:
         """Read the files in a run's folder. Blocks."""
         accesses = read_accesses(root / run.folder / DATASETS) if run.folder else []
+        if not accesses:
+            return cls(run, root, accesses)
         doubled = []
-        for append in run_appends(root / run.folder / APPENDS) if accesses else ():
+        for append in run_appends(root / run.folder / APPENDS):
             names = [
                 str(x.dataset) for x in accesses if (x.step, x.mode) == (append.step, "append")
             ]
             if append.is_doubled:  # a notebook is one step with several targets
                 doubled += [name for name in names if name.endswith(f"/{append.target}")] or names
-        log = WatermarkLog(root / run.folder / WATERMARKS)
-        has_watermark = bool(accesses and log.read().proposed)
-        return cls(run, root, [with_gone_files(each) for each in accesses], doubled, has_watermark)
+        watermarks = WatermarkLog(root / run.folder / WATERMARKS).read()
+        is_held = not watermarks.held.keys().isdisjoint(watermarks.proposed)
+        accesses = [with_gone_files(each) for each in accesses]
+        return cls(run, root, accesses, doubled, bool(watermarks.proposed), is_held)
 
     def added_to(self, record: JobDatasets) -> JobDatasets:
         return with_run(
@@ -50,6 +54,7 @@ class RunDatasets:
             self.accesses,
             self.doubled,
             has_watermark=self.has_watermark,
+            is_held=self.is_held,
             uses_due_time=self.uses_due_time,
             period=self.period,
         )

@@ -200,6 +200,16 @@ class RunTable:
         )
         return runs[0] if runs else None
 
+    def last_attempted(self, job: str) -> JobRun | None:
+        """Return the run of a job that ended last, among those that had started."""
+        runs = self._read(
+            "WHERE job = ? AND state IN ('succeeded', 'failed', 'cancelled') "
+            "AND json_extract(body, '$.folder') != '' "
+            "ORDER BY json_extract(body, '$.finished') DESC, rowid DESC LIMIT 1",
+            job,
+        )
+        return runs[0] if runs else None
+
     def failed_days(self, job: str) -> list[JobRun]:
         """Return each due date's newest run that ended, if it failed or was canceled.
 

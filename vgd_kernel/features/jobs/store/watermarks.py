@@ -64,14 +64,17 @@ class WatermarkTable:
                 query = "DELETE FROM job_watermark WHERE job = ? AND source = ?"
                 connection.execute(query, (job, source))
 
-    def begin_attempt(self, job: Job, folder: Path, overrides: Mapping[str, Any]) -> None:
+    def begin_attempt(
+        self, job: Job, folder: Path, overrides: Mapping[str, Any], continued: Path | None = None
+    ) -> None:
         """Write a job's watermarks into a run's folder.
 
         The proposals of earlier attempts stay: a retry may skip the source, or else has to deliver
         the same records. ``overrides`` are the parameters in which the run differs from the job.
+        ``continued`` is the folder of a failed run whose appends this one skips.
         """
         log, stored = WatermarkLog(folder / WATERMARKS), self.of(job.id)
-        earlier = log.read()
+        earlier = (WatermarkLog(continued / WATERMARKS) if continued else log).read()
         proposed = _current_proposals(earlier, stored)
         entry = RunWatermarks(stored, proposed, may_overlap=job.at_once > 1)
         if stored:

@@ -46,6 +46,11 @@ class GroupPlatformManager(PlatformManager):
         """Count membership as work, because the others need a majority."""
         return self._group is not None or super().has_work()
 
+    async def drain(self) -> None:
+        await super().drain()
+        if self._group is not None and self._group.platform is not None:
+            await self._group.platform.drain()
+
     @property
     def _is_open(self) -> bool:
         return self._group is not None or super()._is_open
