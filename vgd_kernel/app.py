@@ -16,7 +16,7 @@ from vgd_kernel.engine.planning.compile import compile_flow, flow_policy
 from vgd_kernel.engine.planning.islands import HOLDING, Guarantees, Islands, choose_engines
 from vgd_kernel.equipment import deployment_services as deployment_services
 from vgd_kernel.equipment import make_services as make_services
-from vgd_kernel.equipment import runtime_services
+from vgd_kernel.equipment import runtime_services, with_dataset_log
 from vgd_kernel.feature import feature_of, parts
 from vgd_kernel.model.checks.validation import check, placed, refuse
 from vgd_kernel.model.errors import (
@@ -32,7 +32,6 @@ from vgd_kernel.services.confinement.entries import asked_by, confined
 from vgd_kernel.services.contexts import ContextStores
 from vgd_kernel.services.revisions import RevisionStore
 from vgd_kernel.services.run_record import (
-    DATASETS_VARIABLE,
     FOLDER_VARIABLE,
     HistoryFactory,
     RunHistory,
@@ -50,7 +49,6 @@ from vgd_kernel.settings import (
 )
 from vgd_kernel.toolkit.js.fast_path import differences
 from vgd_kernel.toolkit.python.garbage import without_collector
-from vgd_kernel.toolkit.runtime.append_log import DatasetRecorders
 from vgd_kernel.toolkit.runtime.folders import FlowFolder
 from vgd_kernel.toolkit.runtime.service_lookup import service_finder
 from vgd_kernel.toolkit.security.confinement import TRUSTED, Policy
@@ -203,23 +201,6 @@ def job_history(document: FlowDocument, registry: Registry) -> RunHistory | None
     return create(Path(folder), document, registry)
 
 
-def _with_dataset_log(options: RunOptions) -> RunOptions:
-    """Let a flow record its datasets, if this process is part of a job's run."""
-    if not (files := whole_environment().get(DATASETS_VARIABLE)):
-        return options
-    from vgd_kernel.toolkit.runtime.dataset_recording import DatasetLog
-
-    log = DatasetLog.listed_in(files)
-
-    async def on_stopped() -> None:
-        await asyncio.to_thread(log.flush)
-        if options.on_stopped is not None:
-            await options.on_stopped()
-
-    services = {**options.services, DatasetRecorders: log}
-    return replace(options, services=services, on_stopped=on_stopped)
-
-
 async def start_run(
     document: FlowDocument,
     registry: Registry,
@@ -264,7 +245,7 @@ async def start_run(
             persister=persister,
             on_stopped=stores.close,
         )
-        effective = _with_dataset_log(effective)
+        effective = with_dataset_log(effective)
         effective = effective if history is None else history.added_to(effective)
         started = document if resolved == entries else FlowDocument(resolved)
         run = await start(started, registry, effective)

@@ -4,11 +4,13 @@ A feature adds its own with ``services(settings)`` in its ``run_services.py``. T
 feature are imported when a node first asks for one.
 """
 
+import asyncio
 import threading
 from collections.abc import Mapping
+from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine.execution.sandbox_guard import SandboxSite
 from vgd_kernel.engine.folder import outside
@@ -28,6 +30,7 @@ from vgd_kernel.services.javascript import MiniRacerFactory
 from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.port_holders import PortHolders
+from vgd_kernel.services.run_record import DATASETS_VARIABLE
 from vgd_kernel.settings import (
     Settings,
     identity_folder,
@@ -41,10 +44,14 @@ from vgd_kernel.settings import (
 )
 from vgd_kernel.toolkit.js.sidecar import Sidecars
 from vgd_kernel.toolkit.python.garbage import without_collector
+from vgd_kernel.toolkit.runtime.append_log import DatasetRecorders
 from vgd_kernel.toolkit.runtime.notebook_variables import Variables
 from vgd_kernel.toolkit.runtime.service_lookup import OptionalServices, ServiceMap
 from vgd_kernel.toolkit.security.confinement import Policy, Sandboxes, listed
 from vgd_kernel.toolkit.telemetry.tracing import Tracing
+
+if TYPE_CHECKING:
+    from vgd_kernel.engine import RunOptions
 
 
 @cache
@@ -81,6 +88,23 @@ def make_services(settings: Settings) -> Mapping[type, Any]:
     for part in parts_of(PRODUCT, "run_services"):
         services |= part.services(settings)
     return ServiceMap(services)
+
+
+def with_dataset_log(options: RunOptions) -> RunOptions:
+    """Let a flow record its datasets, if this process is part of a job's run."""
+    if not (files := whole_environment().get(DATASETS_VARIABLE)):
+        return options
+    from vgd_kernel.toolkit.runtime.dataset_recording import DatasetLog
+
+    log = DatasetLog.listed_in(files)
+
+    async def on_stopped() -> None:
+        await asyncio.to_thread(log.flush)
+        if options.on_stopped is not None:
+            await options.on_stopped()
+
+    services = {**options.services, DatasetRecorders: log}
+    return replace(options, services=services, on_stopped=on_stopped)
 
 
 class _FeatureServices:

@@ -293,6 +293,19 @@ class _SharedMethods:
 
         Example: ``node.clean_table(rule.trim(), rule.replace("channel", {1: "web", 2: "shop"}))``
         """
+    def collect(
+        self, /, *, max_failed: int = 0,
+        types: str | Sequence[str | TypeOfColumnRow] | Mapping[str, str | type] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+    ) -> NodeRef:
+        """Ends a *for each* loop, and appends the results of its items in their order.
+
+        Example: ``node.collect(max_failed=2, types={"zip": "text"})``
+        """
     def csv(
         self, /, *, parser: Literal["rfc", ""] = "rfc", separator: str = ",",
         columns: str | Sequence[str] = "", has_header: bool = False,
@@ -439,6 +452,35 @@ class _SharedMethods:
         raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Defines the metrics that evaluate a deployed flow in rollouts, A/B tests and health checks."""
+    def for_each(
+        self, /, *by: str | Column | Sequence[str | Column] | Mapping[str, Any] | DataFrame,
+        values: Mapping[str, Any] | Sequence[Mapping[str, Any]] | DataFrame | None = None,
+        at_once: int = 1, run_in: Literal["thread", "process"] = "thread",
+        s3_key_id: str | None = None, s3_secret: str | None = None,
+        step_wait_for_inputs: bool | None = None, step_retries: int | None = None,
+        step_retry_delay_s: float | str | timedelta | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None, **lists: Any,
+    ) -> NodeRef:
+        """Runs the steps after it once for each value, row, group or file.
+
+        Example: ``flow.for_each(alpha=[0.1, 1, 10]).notebook("fit.ipynb").collect()``
+        """
+    def for_each_file(
+        self, /, path: StrPath = "", *, endpoint: str = "", region: str = "",
+        own_keys: bool = False, at_once: int = 1, run_in: Literal["thread", "process"] = "thread",
+        s3_key_id: str | None = None, s3_secret: str | None = None, description: str | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
+    ) -> NodeRef:
+        """Runs the steps after it once for each file of a folder or a pattern.
+
+        Example: ``flow.for_each_file("in/*.csv").read_table().collect()``
+        """
     def forecast(
         self, /, *, property: str | Property = "payload", lower: float | None = None,
         upper: float | None = None, window: int = 100, season_s: float | str | timedelta = 0,

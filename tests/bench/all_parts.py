@@ -29,6 +29,7 @@ import sql.command
 import streams.command
 import tables.command
 import tables.everyday
+import tables.loops
 import tables.notebook
 import tables.tracing
 import tables.watching
@@ -49,7 +50,11 @@ SECTIONS: dict[str, dict[str, Measure]] = {
     "Flows beside Node-RED": nodered.parts.PARTS,
     "Fixed costs": cost.command.PARTS,
     "Tables": (
-        tables.notebook.PARTS | tables.command.PARTS | tables.tracing.PARTS | tables.workbook.PARTS
+        tables.notebook.PARTS
+        | tables.command.PARTS
+        | tables.tracing.PARTS
+        | tables.workbook.PARTS
+        | tables.loops.PARTS
     ),
     EVERYDAY: tables.everyday.PARTS,
     WATCHING: tables.watching.PARTS,

@@ -67,6 +67,19 @@ EXAMPLES = [
         pins={"orders": ORDERS},
     ),
     Example(
+        "a loop with a lookup table",
+        """
+        each = flow.read_table("orders.csv", name="orders").for_each("customer")
+        joined = each.join_tables(flow.read_table("customers.csv"), on="customer")
+        joined.write_table("out/orders.csv", append=True)
+        totals = joined.group_rows("region", total=col("amount").sum()).collect()
+        result = totals.select_columns("region", "total", name="result")
+        """,
+        BY_REGION,
+        pins={"orders": ORDERS},
+        effects={"orders.csv": 3},
+    ),
+    Example(
         "a statement after two files",
         """
         orders = flow.read_table("orders.csv").check_table([{"test": "unique", "columns": ["id"]}])

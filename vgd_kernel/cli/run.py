@@ -3,6 +3,7 @@
 import argparse
 import asyncio
 import json
+import sys
 import threading
 from collections.abc import Iterable
 from dataclasses import replace
@@ -14,6 +15,7 @@ from vgd_kernel.cli import durations
 from vgd_kernel.cli.files import flow_file, read_flow
 from vgd_kernel.cli.options import add_number_format, number_format
 from vgd_kernel.cli.parameters import add_parameters, flow_values
+from vgd_kernel.cli.progress import Progress
 from vgd_kernel.cli.shutdown import ensure_exit
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.engine import Run, RunOptions
@@ -151,6 +153,7 @@ def parse_injection(text: str, document: FlowDocument) -> tuple[str, dict[str, A
 
 
 _REMEMBERED_WARNINGS = 100
+_PROGRESS_S = 0.25
 
 
 class Printer:
@@ -290,6 +293,16 @@ async def _explain_waiting(flow_run: Run, stopped: asyncio.Event) -> None:
     await stopped.wait()
 
 
+async def _show_progress(flow_run: Run) -> None:
+    """Show a bar in a terminal while a step, such as a loop, reports how far it is."""
+    while sys.stderr and sys.stderr.isatty():
+        with Progress(flow_run.options.name, unit="items") as show:
+            while step := flow_run.shared_state.progress():
+                show(step.done, of=step.total, text=step.text, unit=step.unit)
+                await asyncio.sleep(_PROGRESS_S)
+        await asyncio.sleep(_PROGRESS_S)
+
+
 async def _wait(flow_run: Run, stopped: asyncio.Event, arguments: argparse.Namespace) -> None:
     """Wait for a signal, for the time limit, or (when asked to) until the run is idle."""
     ends: list[asyncio.Task[Any]] = [asyncio.create_task(stopped.wait())]
@@ -301,9 +314,11 @@ async def _wait(flow_run: Run, stopped: asyncio.Event, arguments: argparse.Names
     timer = threading.Timer(arguments.timeout or 0, flow_run.cancel_step)
     if arguments.timeout is not None:
         timer.start()
+    progress = asyncio.create_task(_show_progress(flow_run))
     try:
         await asyncio.wait(ends, timeout=arguments.timeout, return_when=asyncio.FIRST_COMPLETED)
     finally:
         timer.cancel()
+        progress.cancel()
         for end in ends:
             end.cancel()

@@ -35,8 +35,11 @@ class FolderUse:
         problems: Warnings about files that are missing or have changed.
     """
 
-    def __init__(self, folder: RunFolder | None, warn: Callable[[str], None]) -> None:
-        """``warn`` logs a warning, and is called on the run's loop."""
+    def __init__(
+        self, folder: RunFolder | None, warn: Callable[[str], None], *, is_borrowed: bool = False
+    ) -> None:
+        """``warn`` logs a warning on the run's loop. Another run owns a borrowed folder."""
+        self._is_borrowed = is_borrowed
         self.problems: tuple[Problem, ...] = ()
         self._folder = folder
         self._entered: RunFolder | None = None
@@ -44,7 +47,7 @@ class FolderUse:
         self._warn = warn
         self._loop = asyncio.get_running_loop()
         self._thread = threading.current_thread()
-        if folder is not None:
+        if folder is not None and not is_borrowed:
             folder.on_warning = self._warn_from_any_thread
             folder.hold()
 
@@ -70,6 +73,8 @@ class FolderUse:
             self._entered = folder
             folder.begin(self._loop)
         self.problems = ()
+        if self._is_borrowed:  # its owner has checked the same nodes
+            return
         if absence := folder.absence():
             folder.warn(absence)
             return
@@ -147,7 +152,7 @@ class FolderUse:
         return work if self._entered is None else self._entered.stepping(work)
 
     def close(self) -> None:
-        if self._folder is not None:
+        if self._folder is not None and not self._is_borrowed:
             self._folder.close()
         if self._holds_patches:
             self._holds_patches = False

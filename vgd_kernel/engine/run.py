@@ -109,6 +109,8 @@ class Run:
         document: The running document, which must not be modified.
         on_deployed: Called with each document that `deploy` has applied.
         on_halt: Called once when the run begins to stop, while its nodes still run.
+        lanes: The runs on this event loop in which its loops run their items.
+        run_batch: Runs a batch for a source; see `PlatformContext.run_batch`.
     """
 
     hooks: Hooks
@@ -125,11 +127,12 @@ class Run:
         rng = random.Random(options.seed)  # noqa: S311 - ids of messages, not secrets
         self.id = uuid.UUID(int=rng.getrandbits(128), version=4).hex
         self.options = options
-        self._folder = FolderUse(options.folder, self._warn)
+        self._folder = FolderUse(options.folder, self._warn, is_borrowed=options.outer is not None)
         self.document, self.registry = document, registry
         self._has_started = False
         self.on_deployed: list[Callable[[FlowDocument], None]] = []
         self.on_halt: list[Callable[[], None]] = []
+        self.lanes: set[Run] = set()
         self._stopping = self._has_run = False
         self._facts_at_halt: RunFacts | None = None
         self._stopped = asyncio.Event()
@@ -165,7 +168,8 @@ class Run:
         batches = BatchRunner(
             self._components, self._starter, self._scheduler, self._deployer, self.inject
         )
-        self._components.run_batch = batches.run
+        self.run_batch = self._components.run_batch = batches.run
+        self._components.run = self
         for register in installed_hooks():
             register(self.hooks)
         for name, hook in options.hooks.items():
@@ -253,6 +257,7 @@ class Run:
             fire=self._starter.fire,
             queue=self._scheduler,
             lineage=self._lineage.of,
+            outer=options.outer,
         )
 
     def _make_custody(self, components: RunComponents) -> None:
@@ -892,6 +897,8 @@ class Run:
         Any thread and any signal handler may call it.
         """
         self._watch.cancel()
+        for lane in tuple(self.lanes):
+            lane.cancel_step()
 
     def halt(self) -> None:
         """Deliver no more messages; `stop` must follow."""
@@ -900,6 +907,8 @@ class Run:
         calls, self.on_halt = self.on_halt, []
         for call in calls:
             call()
+        for lane in self.lanes:
+            lane.halt()
         self._intake.close()
         self.custody.stop()
         self._scheduler.close()
@@ -981,6 +990,7 @@ class RunOptions:
         prepare: Called with the run before its nodes start, to observe it from the beginning.
         on_stopped: Awaited when the run has stopped, to close its resources.
         folder: The base of relative paths; defaults to the process's working directory.
+        outer: For a lane of a loop, the run whose folder and flow and global context it shares.
     """
 
     name: str = ""
@@ -1007,6 +1017,7 @@ class RunOptions:
     on_stopped: Callable[[], Awaitable[None]] | None = None
     folder: RunFolder | None = None
     limits_batches: bool = True
+    outer: RunComponents | None = None
 
 
 async def start(

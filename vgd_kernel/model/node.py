@@ -64,7 +64,7 @@ if TYPE_CHECKING:
 Role = Literal[
     "calls tools", "tool", "conversation", "reply", "public", "input", "stream", "collector",
     "graph", "step output", "runs notebook", "combines inputs", "python code", "starts batches",
-    "writes prompts", "outside text", "lists inputs", "only computes",
+    "writes prompts", "outside text", "lists inputs", "only computes", "starts loop", "ends loop",
 ]  # fmt: skip
 """A behavior that a feature's node type declares to the core.
 
@@ -88,6 +88,9 @@ Role = Literal[
 - ``python code``: its field ``code`` is Python code, which runs as that of a *python* node does.
 - ``starts batches``: it runs the steps after it as a batch for each event, and they are placed with
   it (`PlatformContext.run_batch`).
+- ``starts loop``: it runs the steps after it for each item, and they are placed with it
+  (`vgd_kernel.model.document.loops`).
+- ``ends loop``: it gets the results of such a loop, and the steps after it run once.
 """
 
 BUILTIN_MODULES = ("vgd_kernel.nodes.", "vgd_kernel.features.")

@@ -64,6 +64,7 @@ class StepRun:
         nested_log: See `StepMemory`.
         continued_s: When the unfinished run began that the flow run continues, in epoch time.
         is_variable: Returns whether the flow has a variable with a name.
+        item_count: The number of items of its loop, whose runs the cache keeps beyond its limit.
     """
 
     flow_run: str = ""
@@ -75,6 +76,7 @@ class StepRun:
     nested_log: Path | None = None
     is_variable: Callable[[str], bool] = lambda name: False
     continued_s: float = float("inf")
+    item_count: int = 0
 
 
 class ConfigNodes(dict[str, Node]):

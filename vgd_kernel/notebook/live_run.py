@@ -73,7 +73,6 @@ from vgd_kernel.toolkit.builder.symbols import NodeId, id_or_name
 from vgd_kernel.toolkit.python.environment import declarations
 from vgd_kernel.toolkit.runtime.append_log import joined_warnings
 from vgd_kernel.toolkit.runtime.read_files import ReadFiles
-from vgd_kernel.toolkit.runtime.step_progress import StepProgress
 from vgd_kernel.toolkit.runtime.watermarks import OverriddenParameters
 from vgd_kernel.toolkit.telemetry.events import REPORT_MIME, DebugMessage, Event, LogRecord
 from vgd_kernel.toolkit.telemetry.faults import Fault, failures, summarize
@@ -584,11 +583,10 @@ class LiveRun(ExtendedRun):
 
     def _show_progress(self, show: Progress) -> None:
         """Show the progress of a step that reports it, or else the number of messages."""
-        for step in tuple(self.engine.shared_state.shared.values()):
-            if isinstance(step, StepProgress) and step.total:
-                show(step.done, of=step.total, text=step.text, unit=step.unit)
-                return
-        show(self._received())
+        if step := self.engine.shared_state.progress():
+            show(step.done, of=step.total, text=step.text, unit=step.unit)
+        else:
+            show(self._received())
 
     def _received(self) -> int:
         # not on the engine's thread, which a step may be blocking
@@ -832,6 +830,29 @@ class LiveRun(ExtendedRun):
     def frame(self, node: str | NodeId | None = None) -> pd.DataFrame:
         """Return the payloads as a DataFrame: one row per dict or value, tables concatenated."""
         return payload_frame(self.values(node))
+
+    def items(
+        self, node: str | NodeId | None = None, *, timeout_s: Duration = IDLE_WAIT_S
+    ) -> pd.DataFrame:
+        """Return a row for each item of a loop: its values, state, worker, time, rows and error.
+
+        Args:
+            node: The *for each* node, if several have run.
+            timeout_s: How long to wait first for the flow to become idle; 0 does not wait.
+
+        Raises:
+            FlowError: No loop has run, or it is not clear which one is meant.
+        """
+        import pandas as pd
+
+        if self.running and to_seconds(timeout_s):
+            self._wait_for_results(timeout_s)
+        loops = dict(self.engine.shared_state.items)
+        ids = list(loops) if node is None else [self.document.find(id_or_name(node))["id"]]
+        if len(ids) != 1 or ids[0] not in loops:
+            names = ", ".join(f'"{id}"' for id in loops)
+            raise FlowError(f"Name one of these loops: {names}." if loops else "No loop has run.")
+        return pd.DataFrame([record.row() for record in loops[ids[0]]])
 
     def events(self) -> tuple[Event, ...]:
         """Return the last 10,000 events: debug messages, log entries and status changes.

@@ -5,7 +5,7 @@ sends its retained output, and the search ends there. Table steps are the except
 and find their results in the cache, which also notices a file that has changed.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import partial
 from typing import Any
@@ -15,11 +15,12 @@ from vgd_kernel.model import FlowDocument, Message
 from vgd_kernel.model.catalog.labels import reported_name
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
-from vgd_kernel.model.document.partial_runs import dead_end, partial_flow
+from vgd_kernel.model.document.partial_runs import called_nodes, dead_end, is_on_a_tab, partial_flow
 from vgd_kernel.model.document.pins import Pin, pins_of
 from vgd_kernel.model.document.wiring import Wiring
 from vgd_kernel.model.errors import FlowError, RunFailedError
 from vgd_kernel.model.node import Node
+from vgd_kernel.model.registry import entry_name
 from vgd_kernel.notebook.node_values import Side, with_inner_ids
 from vgd_kernel.notebook.run_errors import RUN_AGAIN, with_traceback_of
 from vgd_kernel.services.inspection.node_data import NodeData
@@ -79,6 +80,12 @@ def plan_upstream_steps(
         RunFailedError: One of the steps has failed before, and may have had an effect.
         FlowError: A step with a side effect would have to run again.
     """
+    for loop in plan.loops.values():
+        if node in (*loop.body, *([loop.start] if side == "output" else loop.ends)):
+            raise FlowError(
+                f'Step "{entry_name(document.entry(node))}" has a result for each item of '
+                "its loop. Call collect().output() on it to get them as one table."
+            )
     wiring = Wiring.of(document, links=True, disabled=True)
     running: set[str] = set()
     replayed: dict[str, list[list[Message]]] = {}
@@ -89,7 +96,11 @@ def plan_upstream_steps(
         if id in running or id in replayed or entry.get("d"):
             continue
         result = earlier.get(id)
-        messages = _messages_to_replay(entry, plan, result)
+        messages = None if id in plan.loops else _messages_to_replay(entry, plan, result)
+        if id in plan.nodes and plan.nodes[id].loop:  # only its loop shows whether it has run
+            messages, result = None, None
+            if plan.nodes[id].loop in earlier:
+                require_repeatable(id, document, plan)
         if messages is None:
             if result is not None and result.is_stale and not result.is_edited:
                 require_repeatable(id, document, plan)
@@ -97,8 +108,8 @@ def plan_upstream_steps(
             pending += wiring.senders(id)
         else:
             replayed[id] = messages
-    enabled = running | _called_nodes(document, wiring, running)
-    enabled.update(entry["id"] for entry in document if not _is_on_a_tab(entry, document))
+    enabled = running | called_nodes(document, wiring, running)
+    enabled.update(entry["id"] for entry in document if not is_on_a_tab(entry, document))
     if side == "input":
         document = FlowDocument(dead_end(node, x) if x["id"] == node else x for x in document)
         enabled.add(node)
@@ -169,27 +180,3 @@ def _by_output(data: NodeData) -> list[list[Message]]:
     for port in data.outputs:
         messages[port.port] += [private_message(each.msg) for each in port.messages]
     return messages
-
-
-def _called_nodes(document: FlowDocument, wiring: Wiring, callers: Iterable[str]) -> set[str]:
-    """Return the nodes that others call without a wire: targets of link calls, and tools."""
-    called: set[str] = set()
-    pending = list(callers)
-    while pending:
-        entry = document.entry(pending.pop())
-        targets = entry.get("links" if entry["type"] == "link call" else "tools")
-        if not isinstance(targets, list):
-            continue
-        for target in targets:
-            if isinstance(target, str) and target in document:
-                further = set(wiring.downstream([target])) - called
-                called |= further
-                pending += further
-    return called
-
-
-def _is_on_a_tab(entry: Mapping[str, Any], document: FlowDocument) -> bool:
-    """Return False for config nodes and the nodes inside subflows, which any step may need."""
-    home = entry.get("z")
-    is_in_subflow = home in document and document.entry(str(home))["type"] == "subflow"
-    return "wires" in entry and not is_in_subflow

@@ -88,7 +88,7 @@ class FakeContext(CooperationMixin):
         self.run_id = self.run_name = "run"
         self.has_time_limit = True
         self.batch = None
-        self.is_batch_step = self.awaits_batch = self.is_graph_step = False
+        self.keeps_state = self.is_batch_step = self.awaits_batch = self.is_graph_step = False
         self.only_receiver: Callable[[Message], Any] | None = None
         self.completion_heard = True
         self.status_heard = False
@@ -288,6 +288,9 @@ class FakeContext(CooperationMixin):
     def upstream(self) -> dict[str, UpstreamNode]:
         """Return only this node, to which no wire leads."""
         return {self.id: UpstreamNode(self.name, None)}
+
+    def batch_of(self, msg: Message) -> None:
+        """Return None: the test sends each message itself."""
 
     @property
     def is_in_batch(self) -> bool:

@@ -193,7 +193,7 @@ class RunningNode:
         """Return the end of a wire from a node to this one."""
         if self.plan.config is not None and "step output" in self.plan.config.spec.roles:
             return StepOutputInbox(self)
-        needs_sender = self.knows_senders or self.plan.may_wait
+        needs_sender = self.knows_senders or self.plan.may_wait or self.plan.loop
         return SenderInbox(self.inbox, sender) if needs_sender else self.inbox
 
     @property

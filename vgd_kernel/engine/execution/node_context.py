@@ -8,6 +8,7 @@ from collections.abc import (
     Callable,
     Collection,
     Coroutine,
+    Hashable,
     Iterable,
     Mapping,
     MutableMapping,
@@ -29,7 +30,7 @@ from vgd_kernel.engine.execution.run_components import Closer, RunComponents
 from vgd_kernel.engine.execution.sandbox_guard import guard_for
 from vgd_kernel.engine.execution.shared_state import CooperationMixin, OpenQuestions, SharedRunState
 from vgd_kernel.engine.execution.step_inputs import is_step
-from vgd_kernel.engine.execution.upstream import is_in_batch, is_working, upstream_of
+from vgd_kernel.engine.execution.upstream import batch_of, is_in_batch, is_working, upstream_of
 from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.timers import QueuedCall
@@ -231,6 +232,8 @@ class NodeContext(CooperationMixin):
 
     def _takes_deferred(self, receiver: NodePlan) -> bool:
         traits = receiver.traits
+        if receiver.loop:  # it keeps the table for all items
+            return False
         return declares(type(traits), "takes_deferred") and traits.takes_deferred(self.id)
 
     def _reaches_only(self, is_suitable: Callable[[NodePlan], bool]) -> bool:
@@ -288,6 +291,14 @@ class NodeContext(CooperationMixin):
     @property
     def is_in_batch(self) -> bool:
         return is_in_batch(self._components, self.id)
+
+    def batch_of(self, msg: Message) -> Hashable:
+        return batch_of(self._components, self.id, msg)
+
+    @property
+    def components(self) -> RunComponents:
+        """The parts of the run, for `vgd_kernel.engine.loops`."""
+        return self._components
 
     @property
     def feeds_markdown(self) -> bool:
@@ -448,11 +459,13 @@ class NodeContext(CooperationMixin):
         self.on_close(partial(watched.__delitem__, self.id))
 
     @property
+    def keeps_state(self) -> bool:
+        return self.commons.persister is not None
+
+    @property
     def may_lack_inputs(self) -> bool:
         """Whether a branch to this node was not taken, or a later run may bring its inputs."""
-        return self.commons.persister is not None or follows_untaken_branch(
-            self._components, self.id
-        )
+        return self.keeps_state or follows_untaken_branch(self._components, self.id)
 
     @property
     def has_room(self) -> bool:
@@ -517,7 +530,8 @@ class NodeContext(CooperationMixin):
         return saved
 
     def context(self, scope: Scope) -> ContextStore:
-        return self._components.contexts.store(scope, self.id, self.flow_id)
+        owner = self._components if scope == "node" else self._components.outer or self._components
+        return owner.contexts.store(scope, self.id, self.flow_id)
 
     def config_node(self, id: str) -> Any:
         """Return the started config node (its frozen config), None when there is none."""

@@ -67,6 +67,10 @@ class RunComponents:
         run_batch: Runs a batch for a source; see `PlatformContext.run_batch`.
         batches: The batch that is running, by the ID of each of its steps.
         batch_environment: The variables of those steps.
+        loop_inputs: The messages that the steps of loops have got from outside, after their
+            `batch_of`, by sender and step.
+        run: The `Run`, from which a loop derives its lanes.
+        outer: If this run is a lane of a loop, the run that has the loop.
     """
 
     run_id: str
@@ -108,6 +112,9 @@ class RunComponents:
     run_batch: Callable[[str, Batch], Awaitable[BaseException | None]] = field(init=False)
     batches: Mapping[str, Batch] = field(default_factory=dict)
     batch_environment: Environment = field(init=False)
+    loop_inputs: dict[tuple[str, str], tuple[object, list[Message]]] = field(default_factory=dict)
+    run: Any = field(init=False)
+    outer: RunComponents | None = None
 
     def environment_of(self, id: str) -> Environment:
         """Return the variables of a node, which include the parameters of its batch."""

@@ -30,6 +30,7 @@ from vgd_kernel.toolkit.llm.questions import (
 from vgd_kernel.toolkit.llm.streaming import Follower, Piece, Pieces
 from vgd_kernel.toolkit.runtime.batch_handler import GroupWork
 from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.step_progress import StepProgress
 from vgd_kernel.toolkit.telemetry.faults import Fault
 
 BACKLOG = 8
@@ -59,6 +60,7 @@ class SharedRunState:
         cancelers: The same for work without a task of its own; each returns whether it had any.
         mapped_calls: The pending calls of ``map()``, by message ID.
         persister: Persists the run's state; None if it is not persisted.
+        items: The `ItemRecord` objects of each loop's latest round, by the ID of its start.
     """
 
     def __init__(self) -> None:
@@ -74,6 +76,7 @@ class SharedRunState:
         self.cancelers: list[Callable[[str], bool]] = []
         self.mapped_calls: dict[str, MappedCall] = {}
         self.persister: Persister | None = None
+        self.items: dict[str, Sequence[Any]] = {}
         self._followers: dict[str, list[Follower]] = {}
         self._working: dict[str, set[asyncio.Task[Any]]] = {}
         self._canceled: set[asyncio.Task[Any]] = set()
@@ -105,6 +108,11 @@ class SharedRunState:
         if node is None:
             raise UnknownQuestionError(id)
         await node.answer(id, answer)
+
+    def progress(self) -> StepProgress | None:
+        """Return the progress of a slow step that is at work. Any thread may ask."""
+        steps = (each for each in tuple(self.shared.values()) if isinstance(each, StepProgress))
+        return next((step for step in steps if step.total), None)
 
     def follow(self, msgid: str, follower: Follower) -> Callable[[], None]:
         """Subscribe to the streams written for a message; return an unsubscribe function."""

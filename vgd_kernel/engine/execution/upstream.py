@@ -1,6 +1,6 @@
 """Describes a node's upstream nodes: their wiring, and whether they work."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Hashable, Mapping
 from dataclasses import replace
 from functools import partial
 
@@ -8,6 +8,7 @@ from vgd_kernel.engine.execution import diagnosis
 from vgd_kernel.engine.execution.run_components import RunComponents
 from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.document.wiring import wires_of
+from vgd_kernel.model.message import Message
 from vgd_kernel.toolkit.runtime.branches import Upstream, is_step, leading_to, waits_for_branches
 from vgd_kernel.toolkit.runtime.platform_context import UpstreamNode
 
@@ -57,6 +58,23 @@ def is_in_batch(components: RunComponents, id: str) -> bool:
         return True
     is_batch = components.plan.is_batch
     return is_batch and not _is_fed_by_worker(components, upstream_of(components, id))
+
+
+def batch_of(components: RunComponents, id: str, msg: Message) -> Hashable:
+    """Return a value that is equal for the messages of one batch at a node; None in a stream."""
+    if id in components.batches:
+        return components.batches[id].msg["_msgid"]  # type: ignore[no-any-return]  # a string
+    if not is_in_batch(components, id):
+        return None
+    nodes = (components.nodes.get(each) for each in upstream_of(components, id))
+    given = ((x.extra - x.from_former_wires, x.id) for x in nodes if x is not None)
+    if all(count <= (each in components.batch_sources) for count, each in given):
+        return components.activity.idle_since_s
+    # Code or a user sends messages, and each of them is a batch with all that is split from it.
+    parts = msg.get("parts")
+    while isinstance(parts, Mapping) and isinstance(parts.get("parts"), Mapping):
+        parts = parts["parts"]
+    return str(parts["id"]) if isinstance(parts, Mapping) and "id" in parts else None
 
 
 def _is_fed_by_worker(components: RunComponents, upstream: Upstream) -> bool:

@@ -2,6 +2,9 @@
 
 Batches take turns, and their steps restart before each one. So no table, section or state of one
 batch can reach the next, whatever the steps hold, while the canvas still shows their data.
+
+The items of a loop are such batches too (`engine.loops`). All nodes of their run are steps, and
+those that load code or a model at their start keep running.
 """
 
 import asyncio
@@ -18,6 +21,7 @@ from vgd_kernel.engine.planning.compile import Plan
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
 from vgd_kernel.model.errors import FlowError, NodeConfigError, NodeTimeoutError
 from vgd_kernel.model.message import Message
+from vgd_kernel.toolkit.runtime.items import Item
 from vgd_kernel.toolkit.runtime.platform_context import Batch
 
 
@@ -38,6 +42,7 @@ class BatchRunner:
         self._deployer = deployer
         self._inject = inject
         self._turn = asyncio.Lock()
+        self._sent_before_item: dict[str, tuple[int, ...]] = {}
 
     async def run(self, source: str, batch: Batch) -> BaseException | None:
         components = self._components
@@ -54,19 +59,38 @@ class BatchRunner:
                 components.batches = {}
             if failure is not None:
                 components.shared_state.cancel(batch.msg["_msgid"])
-            await self._clean_up(steps, has_failed=failure is not None)
+            if not isinstance(batch.subject, Item):  # the next item does that
+                await self._clean_up(steps, has_failed=failure is not None)
             return failure
 
     async def _prepare(self, source: str, batch: Batch) -> BatchSteps:
         """Restart a source's steps with the parameters of a batch, and return them."""
         components = self._components
         async with self._deployer.lock:
-            steps = components.plan.batch_steps[source]
+            is_item = isinstance(batch.subject, Item)
+            steps = (
+                _all_steps(components.plan, source)
+                if is_item
+                else components.plan.batch_steps[source]
+            )
             plan = with_parameters(components.plan, steps.all, batch)
             components.batch_environment = plan.environment.with_parameters(batch.parameters)
             components.batches = dict.fromkeys(steps.all, batch)
-            await self._restart(plan, steps.all)
+            await self._restart(plan, self._stale_steps(plan, steps) if is_item else steps.all)
         return steps
+
+    def _stale_steps(self, plan: Plan, steps: BatchSteps) -> set[str]:
+        """Return the steps that must restart before the next item."""
+        before, stale = self._sent_before_item, set(self._starter.left_out) & steps.all
+        self._sent_before_item = {id: self._components.nodes[id].sent for id in steps.all}
+        for id in steps.all:
+            node = plan.nodes[id]
+            waits = node.may_wait or (node.config and node.config.combines_inputs())
+            may_hold_input = waits and before.get(id) == self._sent_before_item[id]
+            has_changed = node is not self._components.plan.nodes[id]
+            if has_changed or may_hold_input or not node.traits.serves_many_items:
+                stale.add(id)
+        return stale
 
     async def _clean_up(self, steps: BatchSteps, *, has_failed: bool) -> None:
         """Take a batch's parameters out of its steps, and end what a failure has left waiting."""
@@ -145,3 +169,9 @@ class BatchRunner:
             return bool(components.queue.pending) or any(map(components.activity.has_task, nodes))
         is_asking = any(each.node in ids for each in components.shared_state.open_questions())
         return is_asking or is_working(components, ids)
+
+
+def _all_steps(plan: Plan, source: str) -> BatchSteps:
+    configs = {id: node.config for id, node in plan.nodes.items() if id != source}
+    ids = frozenset(id for id, config in configs.items() if not (config and config.spec.config))
+    return BatchSteps(ids, ids, first=())

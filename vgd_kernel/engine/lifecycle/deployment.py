@@ -125,6 +125,9 @@ def plan_change(
             return Change(patched, frozenset(stopped), in_order, listeners, changes.closing)
     new_plan = compile_flow(document, registry, environment, plan, stopped)
     stopped |= plan.nodes.keys() - new_plan.nodes.keys()
+    for id in plan.nodes.keys() & new_plan.nodes.keys():
+        if plan.nodes[id].loop != new_plan.nodes[id].loop:  # its wires must name their senders
+            stopped |= plan.nodes.keys() & {id, *new_plan.senders.get(id, ())}
     if flow_policy(new_plan) != flow_policy(plan):  # no node may keep the old policy
         stopped |= plan.nodes.keys()
     return Change(

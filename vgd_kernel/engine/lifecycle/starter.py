@@ -27,6 +27,7 @@ from vgd_kernel.engine.execution.message_ends import MessageEnds
 from vgd_kernel.engine.execution.node_context import NodeContext
 from vgd_kernel.engine.execution.retries import Retries
 from vgd_kernel.engine.execution.run_components import RunComponents
+from vgd_kernel.engine.execution.upstream import batch_of
 from vgd_kernel.engine.execution.waiting import WaitingStep
 from vgd_kernel.engine.lifecycle.python_environment import check_outsider
 from vgd_kernel.engine.lifecycle.shutdown import close_some
@@ -49,7 +50,7 @@ from vgd_kernel.model.errors import (
     QueueFullError,
     start_problem,
 )
-from vgd_kernel.model.message import UNDEFINED, Message
+from vgd_kernel.model.message import SENDER, UNDEFINED, Message
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.toolkit.js.inspection import inspect
 from vgd_kernel.toolkit.python.environment import Installation, python_sources
@@ -193,7 +194,7 @@ class Starter:
 
     def _warn_of_variables(self, node: RunningNode) -> None:
         plan, entry = self._components.plan, node.plan.entry
-        if entry is plan.flow.nodes.get(node.id):  # it has no variables, like most nodes
+        if entry is plan.flow.nodes.get(node.id) or node.plan.loop:  # most nodes have no variables
             return
         look_up = partial(plan.environment.get, entry)
         for warning in (*undefined_device_names(entry), *literal_variables(entry, look_up)):
@@ -316,6 +317,8 @@ class Starter:
             need_libraries(config.spec, node.id)
         if self.installation and config is not None and not python_sources(node.plan.entry):
             check_outsider(config, self.installation, ctx)
+        if node.plan.loop:
+            return partial(self._keep_for_loop, node.id)
         if is_hosted:
             return self.hosts.admit(node, ctx) or ignore
         receive = ctx.send if config is None else config.start(ctx)
@@ -324,6 +327,14 @@ class Starter:
         if receive is ctx.send and node.ports:
             return node.ports[0].pass_on()  # a pass-through node needs no handler of its own
         return receive
+
+    def _keep_for_loop(self, id: str, msg: Message) -> None:
+        """Keep what a step of a loop gets from outside: all of one batch, or a stream's latest."""
+        inputs, wire = self._components.loop_inputs, (msg.pop(SENDER, ""), id)
+        batch = batch_of(self._components, id, msg)
+        if batch is None or wire not in inputs or inputs[wire][0] != batch:
+            inputs[wire] = batch, []
+        inputs[wire][1].append(msg)
 
     def _number_parts(self, node: RunningNode) -> None:
         config = node.plan.config

@@ -19,6 +19,7 @@ from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.measurement.counters import NodeCounters
 from vgd_kernel.engine.run import Run
 from vgd_kernel.toolkit.llm.streaming import piece_of
+from vgd_kernel.toolkit.runtime.items import ItemStates
 from vgd_kernel.toolkit.telemetry.events import (
     BreakpointHit,
     DebugMessage,
@@ -159,6 +160,8 @@ def _node(counters: NodeCounters, status: StatusChanged | None) -> dict[str, Any
         shown = {"fill": status.fill, "shape": status.shape, "text": shown_status(status.text)}
         if isinstance(duration_s := status.details.get("duration_s"), float):
             shown["duration_s"] = duration_s
+        if isinstance(items := status.details.get("items"), ItemStates):
+            shown["items"] = dict(items)
         highlight = status.details.get("highlight")
         if isinstance(highlight, str) and highlight in shown["text"]:  # which may be redacted
             shown["highlight"] = highlight

@@ -15,6 +15,7 @@ from vgd_kernel.engine.planning.compile import NodePlan, Plan
 from vgd_kernel.engine.planning.environment import Environment
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.toolkit.runtime.items import Item
 from vgd_kernel.toolkit.runtime.path_templates import VARIABLE
 from vgd_kernel.toolkit.runtime.platform_context import Batch
 
@@ -41,8 +42,8 @@ def with_parameters(plan: Plan, steps: Collection[str], batch: Batch) -> Plan:
             for field in raw.keys() & nodes[id].traits.free_text_fields:
                 raw[field] = _without_items(raw[field], empty_references)
             entry = for_fields.substituted(raw)
-            _check_free_text(nodes[id], entry, with_other_texts.substituted(raw))
-            entry = {**entry, **_filled_texts(nodes[id], raw, field_values)}
+            _check_free_text(nodes[id], entry, with_other_texts.substituted(raw), batch)
+            entry = {**entry, **_filled_texts(nodes[id], raw, field_values, batch)}
             nodes[id] = _reconfigured(nodes[id], entry, environment, batch.parameters)
     return replace(plan, nodes=nodes)
 
@@ -66,21 +67,33 @@ def _without_items(value: Any, items: list[str]) -> Any:
     return value
 
 
-def _check_free_text(node: NodePlan, entry: Entry, with_other_texts: Entry) -> None:
-    allowed = node.traits.free_text_fields
+def _text_fields(node: NodePlan, batch: Batch) -> list[str]:
+    of_items = node.traits.item_text_fields if isinstance(batch.subject, Item) else ()
+    return [*node.traits.free_text_fields, *of_items]
+
+
+def _check_free_text(node: NodePlan, entry: Entry, with_other_texts: Entry, batch: Batch) -> None:
+    allowed = _text_fields(node, batch)
     for field, value in entry.items():
         if field not in allowed and value != with_other_texts[field]:
+            is_item = isinstance(batch.subject, Item)
+            whose = "An item's" if is_item else "A visitor's"
+            advice = "Use" if is_item else "Offer choices in the form, or use"
             raise FlowError(
-                f'A visitor\'s text cannot replace the field "{field}" of "{node.label}". Offer '
-                'choices in the form, or use the text as a value: env("name") in a formula, :name '
-                "in SQL, or ${name} as part of a path."
+                f'{whose} text cannot replace the field "{field}" of "{node.label}". {advice} the '
+                'text as a value: env("name") in a formula, :name in SQL, or ${name} as part of a '
+                "path."
             )
 
 
-def _filled_texts(node: NodePlan, raw: Entry, values: Mapping[str, Any]) -> dict[str, str]:
+def _filled_texts(
+    node: NodePlan, raw: Entry, values: Mapping[str, Any], batch: Batch
+) -> dict[str, str]:
     """Return the free text fields that mention parameters, such as ``Sales in ${region}``."""
     texts = {}
-    for field in node.traits.free_text_fields:
+    for field in _text_fields(node, batch):
+        if field in node.traits.spec.browse:  # a path is expanded with escapes, when it is used
+            continue
         text = raw.get(field)
         if isinstance(text, str) and values.keys() & VARIABLE.findall(text):
             texts[field] = VARIABLE.sub(lambda it: str(values.get(it["name"], it[0])), text)

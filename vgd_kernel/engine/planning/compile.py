@@ -9,7 +9,7 @@ from collections.abc import Collection, Container, Iterable, Mapping
 from dataclasses import replace
 from functools import cached_property
 from itertools import chain
-from typing import Any, cast
+from typing import TYPE_CHECKING, Any, cast
 
 import msgspec
 
@@ -38,6 +38,9 @@ from vgd_kernel.model.registry import Registry
 from vgd_kernel.toolkit.security.confinement import SANDBOX_TYPE, TRUSTED, Policy
 from vgd_kernel.toolkit.security.literal_secrets import conceal_literals
 
+if TYPE_CHECKING:
+    from vgd_kernel.model.document.loops import Loop
+
 
 @dataclass(frozen=True, slots=True)
 class NodePlan:
@@ -52,6 +55,7 @@ class NodePlan:
         settings: Its settings for waiting for all inputs, and for retries.
         may_wait: The engine may hold its messages until all its branches have sent.
         forks: The forks of the flow at which copies get IDs, if there are any.
+        loop: The ID of the node that runs it for each item, if it is in the body of a loop.
     """
 
     entry: Entry
@@ -61,6 +65,7 @@ class NodePlan:
     settings: StepSettings = NO_SETTINGS
     may_wait: bool = False
     forks: Forks | None = None
+    loop: str = ""
 
     @property
     def id(self) -> str:
@@ -181,6 +186,16 @@ class Plan:
         return batch_steps(self.nodes)
 
     @cached_property
+    def loops(self) -> Mapping[str, Loop]:
+        """The loops, by the IDs of their starts."""
+        configs = (node.config for node in self.nodes.values())
+        if not any(config and "starts loop" in config.spec.roles for config in configs):
+            return {}
+        from vgd_kernel.model.document.loops import find_loops  # few flows have one
+
+        return find_loops(self.flow)
+
+    @cached_property
     def markdown_sources(self) -> frozenset[str]:
         """The IDs of the nodes that read Markdown, and of those that lead to them."""
         types = {id: type(node.config) for id, node in self.nodes.items()}
@@ -279,6 +294,11 @@ def compile_flow(
     has_guests = any(Guest in cls.__mro__ for cls in classes)
     ordered = _in_start_order(nodes)
     plan = Plan(ordered, flow, environment, all_problems, findings, document, has_guests)
+    for loop in plan.loops.values():  # their steps wait and retry in the lanes that run them
+        for id in ordered.keys() & loop.body:
+            ordered[id] = replace(
+                ordered[id], loop=loop.start, settings=NO_SETTINGS, may_wait=False
+            )
     return _with_forks(plan) if needs_copy_ids(flow.nodes.values()) else plan
 
 
@@ -332,12 +352,12 @@ def patch_plan(
 
     Returns:
         None if tabs, groups, subflows, links, config nodes or the set of running nodes changed, or
-        if the flow has drawn graphs or needs IDs for copies.
+        if the flow has drawn graphs or loops, or needs IDs for copies.
     """
     entries = {id: document.entry(id) for id in edited}
     if previous.needs_copy_ids or needs_copy_ids(entries.values()):
         return None
-    if previous.flow.graphs:
+    if previous.flow.graphs or previous.loops:
         return None
     if not all(_is_patchable(previous, entry, registry) for entry in entries.values()):
         return None

@@ -48,6 +48,11 @@ class Activity:
         return not self._busy and not self._queue.pending
 
     @property
+    def idle_since_s(self) -> float:
+        """When the run was last idle. It stays the same throughout one piece of work."""
+        return self._idle_since_s
+
+    @property
     def duration_s(self) -> float:
         """The time from the run's start, or from the last `resume`, until it was last idle."""
         return max(0.0, self._idle_since_s - self._busy_since_s)

@@ -139,7 +139,7 @@ class PartitionMap:
                 calls += [(id, {entry["id"], *returns & self._downstream(id)}) for id in targets]
             elif has_role(entry, "calls tools"):
                 calls.insert(0, (entry["id"], self._home.keys() & texts_of(entry.get("tools"))))
-            elif has_role(entry, "starts batches"):
+            elif has_role(entry, "starts batches") or has_role(entry, "starts loop"):
                 calls.append((entry["id"], self._home.keys() & self._downstream(entry["id"])))
             elif has_role(entry, "tool"):
                 calls.append((entry["id"], returns & self._downstream(entry["id"])))

@@ -19,6 +19,7 @@ ARCHITECTURE.md has a map of the packages. These modules are beside them:
 - `preloading`: the libraries that a kernel or a job's process imports while it waits.
 - `settings`: when `plan` applies, and its limits.
 - `publishing`: the service through which nodes write reports and files. `model`: its protocol.
+- `loops`: the items, places and results of *for each* and *collect*.
 - `packing`: the service that stores the DataFrames that wait at a node.
 - `empty_lists`: tables without rows whose columns or types are unknown, also for *sql*.
 - `http_errors`: the warning about an error response that is taken for a table, also for *sql*.

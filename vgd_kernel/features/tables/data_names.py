@@ -66,6 +66,10 @@ DATA_NAMES: dict[str, DataName] = {
     "dates and texts": lambda node, source: _with_column(source, node.to or node.column),
     "resample": lambda node, source: f"{source or 'table'} by {node.period}",
     "append tables": _after_source("combined {}"),
+    "for each": lambda node, source: {"files": "files", "values": "items"}.get(
+        node.over, f"{source or 'table'} items"
+    ),
+    "collect": lambda node, source: "results",
     "check table": _after_source("checked {}"),
     "pipe": _after_source("transformed {}"),
     "pivot table": _after_source("reshaped {}"),

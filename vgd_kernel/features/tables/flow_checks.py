@@ -8,6 +8,7 @@ from vgd_kernel.model.catalog.traits import declares
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.checks.reachability import senders_of
 from vgd_kernel.model.checks.view import View, make_problem
+from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.field_modes import layout_of, other_modes
@@ -26,6 +27,20 @@ def check(view: View) -> Iterator[Problem]:
     yield from _settings_of_other_formats(view)
     yield from _colliding_increments(view)
     yield from _deletions_without_source(view)
+    yield from _invalid_loops(view)
+
+
+def _invalid_loops(view: View) -> Iterator[Problem]:
+    if not any(view.of_type("for each")) and not any(view.of_type("collect")):
+        return
+    from vgd_kernel.features.tables.loops.refusals import refusals  # only for loops
+
+    flow = expand(view.document)
+    for id, cause, remedy in refusals(flow, view.configs):
+        entry = flow.nodes[id]
+        while entry["id"] not in view.document:  # it is in a subflow
+            entry = flow.nodes[entry["z"]]
+        yield make_problem(entry, "wires", cause, "", remedy, code="config", severity="error")
 
 
 def _incomplete_steps(view: View) -> Iterator[Problem]:

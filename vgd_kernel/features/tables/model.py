@@ -1,11 +1,11 @@
-"""The protocols for writing reports and files and for storing tables, and report suffixes."""
+"""The protocols of the services that table nodes use, and the suffixes of reports."""
 
 from collections.abc import Sequence
 from contextlib import AbstractContextManager
 from pathlib import Path
-from typing import Protocol, runtime_checkable
+from typing import Any, Protocol, runtime_checkable
 
-from vgd_kernel.model import Message
+from vgd_kernel.model import Context, Message, Receive
 
 PAGE_SUFFIX = ".report.html"
 """Suffix by which JupyterLab and job notifications recognize a report page."""
@@ -34,6 +34,13 @@ class Publishing(Protocol):
         Raises:
             VgdError: This machine has no browser for it, or the browser failed.
         """
+
+
+class Loops(Protocol):
+    """Runs the items of *for each* nodes."""
+
+    def handler(self, ctx: Context, node: Any) -> Receive:
+        """Return a handler that runs the node's loop for each message, one at a time."""
 
 
 class Packing(Protocol):

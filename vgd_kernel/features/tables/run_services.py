@@ -1,6 +1,6 @@
-"""Gives a run the table services: `Publishing`, `Planner`, `Packing` and `TableFunctions`."""
+"""Gives a run the table services: `Publishing`, `Planner`, `Packing`, `Loops` and others."""
 
-from vgd_kernel.features.tables.model import Packing, Publishing
+from vgd_kernel.features.tables.model import Loops, Packing, Publishing
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.features.tables.steps.planning import Planner
 from vgd_kernel.services.lazy_proxy import LazyProxy
@@ -17,6 +17,7 @@ def services(settings: Settings) -> dict[type, object]:
     return {
         Publishing: LazyProxy(_publishing),
         Planner: LazyProxy(lambda: _planner(settings)),
+        Loops: LazyProxy(_loops),
         Packing: LazyProxy(_packing),
         TableFunctions: LazyProxy(_function_steps),
     }
@@ -26,6 +27,12 @@ def _function_steps() -> TableFunctions:
     from vgd_kernel.features.tables.steps.function_step import FunctionSteps
 
     return FunctionSteps()
+
+
+def _loops() -> Loops:
+    from vgd_kernel.features.tables.loops.service import LoopService
+
+    return LoopService()
 
 
 def _packing() -> Packing:

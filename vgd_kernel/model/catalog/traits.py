@@ -108,6 +108,27 @@ class Traits:
         """The fields that may hold any text that a visitor types, because it never becomes code."""
         return ()
 
+    # Loops
+
+    @property
+    def item_text_fields(self) -> Sequence[str]:
+        """The fields besides `free_text_fields` that may hold any text of an item."""
+        return ()
+
+    @property
+    def serves_many_items(self) -> bool:
+        """Whether it keeps running between items, because it loads code or a model at its start."""
+        return False
+
+    @property
+    def has_budget(self) -> bool:
+        """Whether it limits what all nodes of the run may spend, which one process must count."""
+        return False
+
+    def written_targets(self) -> Iterable[tuple[str, str]]:
+        """Return the path, and the sheet or table if any, of each thing that it may replace."""
+        return ()
+
     # Effects, which `toolkit.runtime.repetition` combines with the spec
 
     def is_pure(self) -> bool:

@@ -103,3 +103,27 @@ def starts_of(document: FlowDocument, nodes: Iterable[str]) -> list[str]:
         if pins_of(entry) is not None or entry["type"] == "inject":
             starts.append(id)
     return sorted(starts)
+
+
+def called_nodes(document: FlowDocument, wiring: Wiring, callers: Iterable[str]) -> set[str]:
+    """Return the nodes that others call without a wire: targets of link calls, and tools."""
+    called: set[str] = set()
+    pending = list(callers)
+    while pending:
+        entry = document.entry(pending.pop())
+        targets = entry.get("links" if entry["type"] == "link call" else "tools")
+        if not isinstance(targets, list):
+            continue
+        for target in targets:
+            if isinstance(target, str) and target in document:
+                further = set(wiring.downstream([target])) - called
+                called |= further
+                pending += further
+    return called
+
+
+def is_on_a_tab(entry: Mapping[str, Any], document: FlowDocument) -> bool:
+    """Return False for config nodes and the nodes inside subflows, which any step may need."""
+    home = entry.get("z")
+    is_in_subflow = home in document and document.entry(str(home))["type"] == "subflow"
+    return "wires" in entry and not is_in_subflow

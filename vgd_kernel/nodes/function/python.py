@@ -127,6 +127,10 @@ class Python(PythonCodeNode):
         """Return "stream" if the code may send messages one by one, otherwise "result"."""
         return "stream" if "send" in self.code or "yield" in self.code else "result"
 
+    @property
+    def serves_many_items(self) -> bool:
+        return True
+
     def start(self, ctx: Context) -> Receive:
         if self.copies_table():
             return self._start_table_step(ctx)

@@ -23,6 +23,7 @@ from vgd_kernel.model import (
     text_field,
     typed_field,
 )
+from vgd_kernel.model.catalog.community import Guest
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, PathText, Text, check_input, checked, field, number
 from vgd_kernel.model.form import hint
@@ -40,7 +41,8 @@ from vgd_kernel.toolkit.js.values import (
     to_text,
     type_name,
 )
-from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.buffering import lacking_parts
+from vgd_kernel.toolkit.runtime.platform_context import observer_context, platform
 from vgd_kernel.toolkit.values import paths
 from vgd_kernel.toolkit.values.typed_inputs import compile_input, parse_json, to_buffer
 
@@ -240,9 +242,21 @@ class Joiner:
             yield {"id": id, "waiting": list(waiting), **due, **group.to_record()}
 
     def _missing(self) -> str:
-        """Describe the missing input if nothing was ever joined; later leftovers are no error."""
+        """Describe a sequence that lacks parts, or the missing input if nothing was ever joined."""
+        sequences = (group for id, group in self._groups.items() if id != "_")
+        short = next((group for group in sequences if group.goal < math.inf), None)
+        if short is not None and self._is_pipeline():
+            return lacking_parts(short.size, int(short.goal))
         is_stuck = self._groups and not self._has_sent and not self._ctx.may_lack_inputs
         return "more messages to join" if is_stuck else ""
+
+    def _is_pipeline(self) -> bool:
+        """Return whether the flow ends with this run, and has a step that Node-RED lacks."""
+        if self._ctx.keeps_state or not self._ctx.is_in_batch:
+            return False
+        configs = observer_context(self._ctx).configs().values()
+        steps = (each for each in configs if not (each.spec.config or each.spec.hidden))
+        return any(not (step.follows_node_red() or isinstance(step, Guest)) for step in steps)
 
     def receiver(self) -> Receive:
         """Return the message handler.

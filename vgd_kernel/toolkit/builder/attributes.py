@@ -28,5 +28,6 @@ METHOD_TYPES = {
 }
 VARIANT_TYPES = {
     "split_column": "dates and texts",
+    "for_each_file": "for each",
     "unpivot": "pivot table",
 }

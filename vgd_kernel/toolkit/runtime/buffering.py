@@ -119,3 +119,12 @@ def loss_in(piece: Any) -> str:
         f"{what} could not be stored and is lost unless its source sends it again: "
         f"{piece[_UNSAVED]}"
     )
+
+
+def lacking_parts(size: int, count: int) -> str:
+    """Describe an incomplete sequence for `PlatformContext.watch_inputs`; 0 is an unknown count."""
+    lacking = f"{count - size:,} of the {count:,} parts" if count else "the last part"
+    return (
+        f"{lacking} of a sequence, so the later steps did not run. To skip items or allow some to "
+        'fail, use "for each" and "collect" instead of "split"'
+    )

@@ -34,6 +34,9 @@ PLACEHOLDER = re.compile(f"{VARIABLE.pattern}|{DATE.pattern}")
 SINCE = re.compile(r"(?<!\$)\{(?P<since>since)(?::(?P<since_format>[^{}]+))?\}")
 """The watermark in a request of *read api*. In a path, it is literal."""
 
+IN_PATH = "path:"
+"""Before the name of a loop's value, it names its escaped text. No template can name that."""
+
 _SEPARATOR = re.compile(r"[/\\]|::")  # fsspec chains URLs with two colons
 _PARENT_OR_GLOB = re.compile(r"\.\.|[*?\[\]\x00-\x1f]")
 _SPECIAL_FOLDER = re.compile(r"\.{0,2}|~.*|[A-Za-z]:.*")
@@ -163,7 +166,8 @@ def _add_months(time: datetime, months: int) -> datetime:
 def variable_text(match: re.Match[str], lookup: Lookup) -> str:
     """Return the checked value for a match of `VARIABLE`."""
     name = match["name"]
-    value = lookup(name)
+    escaped = lookup(IN_PATH + name)
+    value = escaped if isinstance(escaped, str) else lookup(name)
     if not isinstance(value, str | int | float):
         raise FlowError(
             f"The path uses {match[0]}, which is not set to a string or number. Declare {name} as "
@@ -175,6 +179,8 @@ def variable_text(match: re.Match[str], lookup: Lookup) -> str:
             f"The path uses {match[0]}, which is a secret or is named like one. Paths appear in "
             "logs and file listings, so use another variable."
         )
+    if value is escaped:
+        return text
     if forbidden := _SEPARATOR.search(text) or _PARENT_OR_GLOB.search(text):
         raise FlowError(
             f"The value of {match[0]} contains {forbidden[0]!r}, which is not allowed inside a "

@@ -4,7 +4,7 @@ They depend on engine internals and may change in any release, so other node aut
 them. Every context has them at run time.
 """
 
-from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from dataclasses import field
 from typing import Any, Protocol, cast
 
@@ -61,7 +61,7 @@ class Batch:
     """A message that `PlatformContext.run_batch` runs through the steps after its source.
 
     Attributes:
-        subject: What the steps work for, such as the submission of a form.
+        subject: What the steps work for, such as the submission of a form or a loop's `Item`.
         timeout_s: The time limit, which does not count the wait for earlier batches.
         on_progress: Gets the numbers of finished steps and of all steps.
         parameters: Variables that only the steps have, and only during this batch.
@@ -70,7 +70,7 @@ class Batch:
 
     msg: Message
     subject: object
-    timeout_s: float
+    timeout_s: float | None
     on_progress: Callable[[int, int], None]
     parameters: Mapping[str, Any]
     free_text: Collection[str]
@@ -154,6 +154,9 @@ class PlatformContext(Context, Protocol):
     @property
     def is_in_batch(self) -> bool:
         """Whether this node's flow runs once, or the node is a step of a running `run_batch`."""
+
+    def batch_of(self, msg: Message) -> Hashable:
+        """Return a value that is equal for this node's messages of one batch; None in a stream."""
 
     @property
     def feeds_markdown(self) -> bool:
@@ -269,6 +272,10 @@ class PlatformContext(Context, Protocol):
         It is called when the flow is idle. Text such as ``'"usage"'`` completes "still waits for
         ...", and fails the run. It is empty if the node has nothing incomplete.
         """
+
+    @property
+    def keeps_state(self) -> bool:
+        """Whether a later run continues with what the nodes hold."""
 
     @property
     def may_lack_inputs(self) -> bool:

@@ -190,6 +190,18 @@ def test_a_budget_stops_the_step_and_the_next_run_continues(server):
     assert ask(server, texts(5))["usage"]["requests"] == 3
 
 
+def test_the_items_of_a_loop_share_one_budget(server):
+    flow = vgd.Flow()
+    model = flow.chat_model("test", url=server.url, budget_tokens=8)
+    each = flow.add(texts(5)).for_each()
+    each.chat(column="text", model=model).collect(max_failed=3)
+    assert flow.run(wait=True).items()["state"].tolist() == ["done"] * 2 + ["failed"] * 3
+    each.configure(run_in="process")
+    with pytest.raises(FlowError, match="cannot count against the budget"):
+        flow.run(wait=True)
+    assert len(server.requests) == 2
+
+
 def test_the_cache_depends_on_what_can_change_an_answer(server):
     def requests(**config):
         return ask(server, texts(1), **config)["usage"]["requests"]

@@ -268,10 +268,14 @@ class ChatModel(NodeWithCredentials):
         return Reach(hosts=hosts_named(self.url.strip() or default_url(self.provider, self.region)))
 
     @property
+    def has_budget(self) -> bool:
+        return bool(self.budget or self.budget_tokens)
+
+    @property
     def applies_to_flow(self) -> bool:
         """Whether it has an effect without being selected: a budget, or prices for graphs."""
         has_prices = self.input_price is not None or self.output_price is not None
-        return bool(has_prices or self.budget or self.budget_tokens)
+        return bool(has_prices or self.has_budget)
 
     def start(self, ctx: Context) -> None:
         """Share the client; it connects for the first question."""

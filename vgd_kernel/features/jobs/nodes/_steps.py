@@ -17,6 +17,7 @@ from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.message import RUN_IDS, UNDEFINED
 from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, StepMemory
+from vgd_kernel.toolkit.runtime.items import item_of
 from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.values.typed_inputs import compile_input, parse_json, with_exact_integer
 
@@ -43,11 +44,14 @@ def handler(ctx: Context, perform: Perform, rows: Sequence[Value]) -> Receive:
         steps = (known if id == last_id or begins_here else {}) | _object(msg.get("steps"))
         msg["steps"], last[ctx.id] = steps, (id, steps)
         offered = {name: value for results in steps.values() for name, value in results.items()}
+        item = item_of(ctx)
         for node in platform(ctx).upstream().values():
             for label in node.disabled:
                 ctx.log(f"It runs without input from {label}, which is disabled.", level="warn")
         try:
-            done = await perform(msg, offered | _object(payload))
+            done = await perform(
+                msg, offered | _object(payload) | dict(item.variables if item else {})
+            )
         except Exception:
             ctx.status("red", "dot", "failed")
             raise

@@ -31,6 +31,7 @@ from vgd_kernel.system.live_files import file_digest, write_ahead_log
 from vgd_kernel.toolkit.runtime.append_log import recorder_of
 from vgd_kernel.toolkit.runtime.branches import leading_to
 from vgd_kernel.toolkit.runtime.folders import Input, folder_of, inputs_named, refuse_url
+from vgd_kernel.toolkit.runtime.items import item_of
 from vgd_kernel.toolkit.runtime.path_templates import Lookup, expand_path, is_template
 from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.security.guard import Reach, guard_of
@@ -131,6 +132,9 @@ class Notebook(Node):
     def input_files(self) -> Iterable[Input]:
         return inputs_named(self.notebook)
 
+    def written_targets(self) -> Iterable[tuple[str, str]]:
+        return [(self.output, "")] if self.output else []
+
     def reach(self) -> Reach:
         return replace(super().reach(), write=[self.output] if self.output else [])
 
@@ -163,6 +167,8 @@ class Notebook(Node):
                     "msg.notebook."
                 )
             refuse_url(self.output)
+            item = item_of(ctx)
+            output = expand_path(self.output, ctx.env, ctx.time()) if item else self.output
             is_memoized = self.reuse == "always" and not is_followed_by_reader(ctx)
             memory.copies.pop(ctx.id, None)
             if recorder := recorder_of(ctx):
@@ -172,12 +178,12 @@ class Notebook(Node):
                     Path(locate(str(path))),
                     values(msg),
                     offered=offered,
-                    output=Path(locate(self.output)) if self.output else None,
+                    output=Path(locate(output)) if output else None,
                     inputs=self.inputs,
                     since=since(),
                     progress=lambda text: ctx.status("blue", "dot", text),
                     step=StepRun(
-                        platform(ctx).run_id,
+                        item.run_id if item else platform(ctx).run_id,
                         await lineage_of(ctx, msg),
                         is_memoized=is_memoized,
                         may_repeat=self.reuse == "always" or not is_continued,
@@ -186,6 +192,7 @@ class Notebook(Node):
                         continued_s=unfinished_s or float("inf"),
                         nested_log=memory.nested_log,
                         is_variable=lambda name: ctx.env(name) is not UNDEFINED,
+                        item_count=item.count if item else 0,
                     ),
                     **sandboxed,
                 )

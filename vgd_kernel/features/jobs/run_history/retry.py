@@ -25,6 +25,8 @@ from vgd_kernel.features.jobs.running.cache import CachedRun, NotebookCache, reu
 from vgd_kernel.features.jobs.running.folder import repeat_warning
 from vgd_kernel.features.jobs.running.notebook_parameters import executed_name
 from vgd_kernel.model.catalog.type_names import builtin_type
+from vgd_kernel.model.document.expand import expand
+from vgd_kernel.model.document.loops import find_loops
 from vgd_kernel.model.document.partial_runs import Sends, partial_flow
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
@@ -32,6 +34,7 @@ from vgd_kernel.model.message import SENDER, clone
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.secrets.intake import VALUE
+from vgd_kernel.toolkit.runtime.repetition import effect_of
 from vgd_kernel.toolkit.security.literal_secrets import references_in, replace_references
 from vgd_kernel.toolkit.security.secret_stripping import with_references
 from vgd_kernel.toolkit.values.deferred import NOT_STORED
@@ -118,7 +121,10 @@ class Retry:
         moved = {place: values.get(VALUE) for place, values in used.items() if place not in old}
         entries = replace_references(document.entries(), moved.get)  # moving a secret is no change
         self._new = Graph(storable(entries, registry), registry)
-        self._broken = stored.broken()
+        loops = find_loops(expand(entries)).values()
+        # The steps of a loop get no message of their own, so its start stands for them.
+        self._loop_of = {id: loop.start for loop in loops for id in (*loop.body, *loop.ends)}
+        self._broken = [*dict.fromkeys(self._loop_of.get(id, id) for id in stored.broken())]
         self.plan = self._plan()
 
     def _name(self, id: str) -> str:
@@ -130,7 +136,7 @@ class Retry:
     def _plan(self) -> RetryPlan:
         self._check_run()
         broken, new = self._broken, self._new
-        changes = self._changes()
+        changes = {self._loop_of.get(id, id): why for id, why in self._changes().items()}
         path = set(new.downstream(changes))
         plan = RetryPlan(broken, path | set(new.downstream(broken)))
         plan.repeated = {id for id in path - set(broken) if self._has_finished(id)}
@@ -144,11 +150,25 @@ class Retry:
                 for id in new.nodes
                 if id in {*changes, *broken} and not any(s in path for s, _ in new.incoming[id])
             ] or broken
+        self._check_loops()
         self._add_replays(plan, path)
         skipped = [id for id in new.nodes if self._has_run(id) and id not in plan.nodes]
         self._write_note(plan, changes, skipped)
         self._warn_of_steps(plan, skipped)
         return plan
+
+    def _check_loops(self) -> None:
+        """Refuse to run all items of a failed loop again, if the finished ones have added rows."""
+        for id, start in self._loop_of.items():
+            config = self._new.config(id) if id in self._new.nodes else None
+            if start not in self._broken or config is None or self._new.runs_notebook(id):
+                continue
+            replaces = config.written_targets() and not getattr(config, "append", False)
+            if effect_of(config).kind == "writes" and not replaces:
+                raise RetryError(
+                    f"A retry would run {self._name(id)} again for the items that have finished. "
+                    "Resume the run instead."
+                )
 
     def _add_replays(self, plan: RetryPlan, path: set[str]) -> None:
         """Add the stored messages to send again. ``path`` has the nodes that follow a change."""
@@ -232,7 +252,7 @@ class Retry:
 
     def _has_run(self, id: str) -> bool:
         """Return whether a node has passed its messages on, if only as a step of a query."""
-        state = self._stored.nodes.get(id, {}).get("state")
+        state = self._stored.nodes.get(self._loop_of.get(id, id), {}).get("state")
         return state in ("succeeded", "reused") or (state == "not run" and self._was_deferred(id))
 
     def _has_finished(self, id: str) -> bool:

@@ -36,7 +36,7 @@ from vgd_kernel.toolkit.values.serialize import to_jsonable
 _FLOW_MIME = "application/vnd.visualgriddev.flow+json"
 
 MAX_ENTRIES = 1000
-"""Maximum cached runs per folder."""
+"""Maximum cached runs per folder, apart from those that the latest flow runs have needed."""
 
 MAX_HASHED_BYTES = 50_000_000
 """A larger file that a step has used is compared by its size and time."""
@@ -152,7 +152,13 @@ class NotebookCache:
         return run if run.begun >= since and run.output.is_file() else None
 
     def use(
-        self, notebook: Path, key: str, flow_run: str, continued_s: float, is_job: bool = False
+        self,
+        notebook: Path,
+        key: str,
+        flow_run: str,
+        continued_s: float,
+        is_job: bool = False,
+        item_count: int = 0,
     ) -> Use:
         """Record that a flow run needs a notebook's run with a key, and return its earlier uses.
 
@@ -176,7 +182,7 @@ class NotebookCache:
             has_failed = key in keys and not self._has(key)
             is_superseded = key not in keys and key not in before
             use = Use(key in keys, is_superseded, follows or has_failed, overlaps)
-            keys = list(dict.fromkeys([*keys, key]))[-MAX_ENTRIES:]
+            keys = list(dict.fromkeys([*keys, key]))[-MAX_ENTRIES - item_count :]
             latest = {"run": flow_run, "keys": keys, "before": before, "follows_attempt": follows}
             latest["job_pid"] = os.getpid() if is_job else None
             with atomic_writer(file, preserve=False, sync=False) as stream:
@@ -208,8 +214,19 @@ class NotebookCache:
         for file in self._folder.glob("*.json"):
             with suppress(FileNotFoundError):  # a step that runs in parallel has removed its entry
                 times[file] = file.stat().st_mtime
-        for old in sorted(times, key=times.__getitem__)[:-MAX_ENTRIES]:
-            old.unlink(missing_ok=True)
+        if oldest := sorted(times, key=times.__getitem__)[:-MAX_ENTRIES]:
+            in_use = self._latest_keys()
+            for old in (file for file in oldest if file.stem not in in_use):
+                old.unlink(missing_ok=True)
+
+    def _latest_keys(self) -> set[str]:
+        """Return the keys that the latest two flow runs of each notebook have needed."""
+        keys: set[str] = set()
+        for file in self._folder.glob("*.latest"):
+            with suppress(OSError, ValueError, KeyError, TypeError):
+                latest = json.loads(file.read_bytes())
+                keys.update(latest["keys"], latest["before"])
+        return keys
 
 
 def key_of(

@@ -129,7 +129,13 @@ class Notebooks:
             key_of, notebook, values, inputs, self._due_time, step.lineage
         )
         use = await asyncio.to_thread(
-            cache.use, notebook, key, step.flow_run, step.continued_s, self._job is not None
+            cache.use,
+            notebook,
+            key,
+            step.flow_run,
+            step.continued_s,
+            self._job is not None,
+            step.item_count,
         )
         before = await asyncio.to_thread(_reusable, cache, use, key, step, since, guard)
         if before is not None and (names := masked_names(before.results)):

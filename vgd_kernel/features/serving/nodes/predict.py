@@ -140,6 +140,10 @@ class Predict(NodeWithCredentials):
         host, port = self._address()
         return "" if host and policy.allows(host, port) else f"calls the service {self.url}"
 
+    @property
+    def serves_many_items(self) -> bool:
+        return True
+
     def reach(self) -> Reach:
         return Reach(hosts=[self._address()] if self.run_in == "service" else [])
 

@@ -388,6 +388,15 @@ class Sql(NodeWithCredentials):
         """Return the ``tables`` or the ``preview`` as one JSON string."""
         return [await form_preview(self, field, service)]
 
+    @property
+    def item_text_fields(self) -> list[str]:
+        return ["table"]
+
+    def written_targets(self) -> Iterable[tuple[str, str]]:
+        is_stored = self.table and (self.engine == "server" or self.database().file)
+        replaces = is_stored and self.if_exists in ("replace", "fail")
+        return [("the database's table", self.table)] if replaces else []
+
     def input_files(self) -> Iterable[Input]:
         return database_file(self)
 

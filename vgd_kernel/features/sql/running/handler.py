@@ -39,6 +39,7 @@ from vgd_kernel.toolkit.python.code_analysis import quoted_paths
 from vgd_kernel.toolkit.runtime.append_log import recorder_of
 from vgd_kernel.toolkit.runtime.circuits import Attempt, Circuits
 from vgd_kernel.toolkit.runtime.folders import folder_of
+from vgd_kernel.toolkit.runtime.items import item_of
 from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.security.confinement import Policy, policy_of
 
@@ -263,6 +264,17 @@ class Handler:
             self._has_failed = True
             self._ctx.status("red", "ring", "no connection")
 
+    def _values_in(self, payload: Any) -> Any:
+        """Return the values for the placeholders of a message without ``params``."""
+        if (item := item_of(self._ctx)) is None or self._database.table:
+            return payload
+        from vgd_kernel.features.sql.running.item_values import with_item_values
+
+        script = self._node._script()
+        if script.keys and ("payload" in script.sources or self._inputs):
+            return dict(item.variables)
+        return with_item_values(payload, script.keys, item.variables)
+
     async def _run(self, msgs: Sequence[Message]) -> Sequence[Outcome]:
         sql, database, connection = self._sql, self._database, self._connection
         attempts = self._attempts
@@ -277,7 +289,7 @@ class Handler:
             for msg in msgs:
                 payload = await typed_payload(self._ctx, msg, sql, database, connection, self._warn)
                 keys = await self._deletions.source_keys(msg, payload) if self._deletions else ()
-                params = msg.get("params", payload)
+                params = msg["params"] if "params" in msg else self._values_in(payload)
                 has_tables, notes = bool(self._inputs), notes_in(msg)
                 values.append(Arguments(params, payload, has_tables, keys, notes, is_increment))
             once = self._node.exactly_once

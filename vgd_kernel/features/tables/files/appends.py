@@ -18,6 +18,7 @@ from vgd_kernel.model import Context, Message, Node, Receive
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.files import file_stamp
 from vgd_kernel.toolkit.runtime.append_log import AppendLog, Write
+from vgd_kernel.toolkit.runtime.items import item_of
 from vgd_kernel.toolkit.runtime.platform_context import platform
 
 if TYPE_CHECKING:
@@ -57,12 +58,13 @@ class Appends:
 
         It returns None instead if an earlier attempt has appended the same rows.
         """
-        log, node = self._log, self._ctx.id
+        log, item = self._log, item_of(self._ctx)
+        node = f"{self._ctx.id}/{item.key}" if item else self._ctx.id
         if log is None:
             return lambda frame, save: save()
         listens = style.appends and self._follows_listener()
         is_event = listens and msg.get("_msgid") != self._ctx.run_id[:16]
-        is_repeat = bool(log.unmatched) and (log.is_job or self._is_started_by_run(msg))
+        is_repeat = bool(log.unmatched) and bool(log.is_job or item or self._is_started_by_run(msg))
         is_strict = log.is_strict and not listens
 
         def save_once(frame: pd.DataFrame, save: Callable[[], list[str]]) -> list[str] | None:

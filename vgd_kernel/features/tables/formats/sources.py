@@ -9,6 +9,7 @@ import re
 import zipfile
 import zlib
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import replace
 from difflib import get_close_matches
 from functools import partial
@@ -365,9 +366,23 @@ def _check_storage(protocol: str, arguments: Mapping[str, Any], guard: Guard) ->
     guard.check_url(arguments["endpoint_url"])
 
 
+def remote_files(url: str, options: Options) -> list[str]:
+    """Return the URLs of the files that a remote folder or pattern refers to.
+
+    Raises:
+        TableError: There is none, or they cannot be listed.
+    """
+    protocol = url.partition("://")[0].lower()
+    with _remote_errors(url, protocol, options):
+        system, path = file_system(url, protocol, options)
+        names, _ = _remote_names(system, path)
+        if not names:
+            raise FileNotFoundError(path)
+        return [system.unstrip_protocol(name) for name in names]
+
+
 def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterator[Source]:
-    shown = without_secrets(url)
-    try:
+    with _remote_errors(url, protocol, options):
         system, path = file_system(url, protocol, options)
         names, warnings = _remote_names(system, path)
         if not names:
@@ -380,6 +395,13 @@ def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterato
                 origin = system.unstrip_protocol(name)
                 source = _saved(label, origin, _chunks(file), scratch, options)
             yield replace(source, constants=constants, warnings=warnings)
+
+
+@contextmanager
+def _remote_errors(url: str, protocol: str, options: Options) -> Iterator[None]:
+    shown = without_secrets(url)
+    try:
+        yield
     except TableError, SandboxError:
         raise
     except FileNotFoundError:

@@ -26,6 +26,8 @@ class AppendTables(TableStep):
     lacks a column, its rows are empty there, and a warning says so. Names that differ only in case
     are an error.
 
+    In a batch, a node with one wire gathers the tables that follow from one *split*.
+
     **Input**: a table, or a list of DataFrames, in `payload`. **Output**: the first table's
     message, with the result.
     """
@@ -73,6 +75,7 @@ class AppendTables(TableStep):
             inputs=lambda: [id for id, _ in platform(ctx).senders],
             verb="appended",
             on_wait=partial(hold, ctx, self),
+            gathers_sequences=True,
         )
 
 

@@ -4,7 +4,7 @@ import ast
 import asyncio
 import json
 from collections.abc import Sequence
-from typing import Any, Self
+from typing import Any, ClassVar, Self
 
 from pydantic import Field, ValidationInfo, field_validator
 
@@ -21,11 +21,12 @@ from vgd_kernel.model import Context, Message, Phrase, Receive, code_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import checked, field, tolerant
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.message import SENDER
+from vgd_kernel.model.message import SENDER, clone_value
 from vgd_kernel.model.node import FiresOn, hidden_field
 from vgd_kernel.nodes.function._python_node import PythonCodeNode
 from vgd_kernel.nodes.function._python_work import bound_to_loop
 from vgd_kernel.toolkit.python.table_functions import TableCall, first_parameter, handle_of
+from vgd_kernel.toolkit.runtime.items import item_of
 from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.security.confinement import sandbox_field
 
@@ -52,6 +53,8 @@ class Pipe(PythonCodeNode):
     *read table*. A positional parameter with a default takes a table, unless an argument sets it.
 
     **Further tables** follow the first one, in order or by keyword. The node waits for all of them.
+
+    In a *for each* loop, it gets the item's values that it declares as parameters, by name.
 
     The function runs in a thread. It can call `env("NAME")` for a parameter or an environment
     variable, and `display(value)`. Files, imports, packages and the **sandbox** work as in the
@@ -89,6 +92,8 @@ class Pipe(PythonCodeNode):
     )
     named_tables: dict[str, str] = hidden_field({}, alias="namedTables")
     sandbox: str = sandbox_field()
+
+    serves_many_items: ClassVar[bool] = True
 
     @field_validator("code", "arguments")
     @classmethod
@@ -205,12 +210,33 @@ class Pipe(PythonCodeNode):
             _check_function(self.code)
         with field(ctx, "arguments"):
             arguments = self.keyword_arguments()
-        call = self._table_call(ctx, "thread", arguments)
+        call = self._call_with_values(ctx, arguments)
         if self.is_source():
             return _source_handler(ctx, call)
         if self.combines_inputs():
             return self._group_handler(ctx, call)
         return FunctionSteps().handler(ctx, call)
+
+    def _call_with_values(self, ctx: Context, arguments: dict[str, Any]) -> TableCall:
+        """Return a call that also passes the values of a loop's item that the function declares."""
+        taken = {*arguments, *self.named_tables}
+        call = self._table_call(ctx, "thread", arguments)
+        handle = handle_of(ast.parse(self.code))
+        assert handle is not None, "the code was checked"
+        positional = [each.arg for each in handle.args.args]
+        required = positional[: max(0, len(positional) - len(handle.args.defaults))]
+        declared = {*positional, *(each.arg for each in handle.args.kwonlyargs)} - taken
+
+        async def call_for_item(*tables: Any, **named_tables: Any) -> Any:
+            item = item_of(ctx)
+            values = {x: item.values[x] for x in declared if x in item.values} if item else {}
+            if not values.keys().isdisjoint(positional[: len(tables)]):
+                # A value is never a table, so the tables go to the other required parameters.
+                free = (name for name in required if name not in (*values, *taken))
+                tables, named_tables = (), named_tables | dict(zip(free, tables, strict=False))
+            return await call(*tables, **named_tables, **clone_value(values))
+
+        return call_for_item
 
     def _group_handler(self, ctx: Context, call: TableCall) -> Receive:
         def inputs() -> list[str]:

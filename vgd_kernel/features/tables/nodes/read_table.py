@@ -234,6 +234,7 @@ class ReadTable(TableFileNode):
         "token": "password",
     }
     always_returns: ClassVar[bool] = True
+    item_text_fields: ClassVar[Sequence[str]] = ("path", "sheet")
     is_repeatable: ClassVar[bool] = True
     waits_after_steps: ClassVar[bool] = True
 

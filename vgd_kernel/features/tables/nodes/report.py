@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import datetime
 import re
-from collections.abc import Mapping, Sequence, Set
+from collections.abc import Iterable, Mapping, Sequence, Set
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Literal, Self
@@ -248,6 +248,10 @@ class Report(BucketNode, PageNode):
     @property
     def _names_files(self) -> bool:
         return bool(self.path.strip() or self.workbook.strip())
+
+    def written_targets(self) -> Iterable[tuple[str, str]]:
+        page = (self.path, "") if self.path.strip() else ("the report", self.title)
+        return [page, (self.workbook, "")] if self.workbook.strip() else [page]
 
     @property
     def outlasts_batches(self) -> bool:

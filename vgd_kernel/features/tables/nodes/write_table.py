@@ -32,6 +32,7 @@ from vgd_kernel.features.tables.files.file_node import (
     separator_of,
 )
 from vgd_kernel.features.tables.files.increments import ApiFiles
+from vgd_kernel.features.tables.files.replacements import Replacements, Target, partition_targets
 from vgd_kernel.features.tables.formats.options import Format, Options, TableError
 from vgd_kernel.features.tables.incremental.deleted_rows import IF_DELETED_LABELS, IfDeleted
 from vgd_kernel.features.tables.model import Publishing
@@ -53,6 +54,7 @@ from vgd_kernel.model.message import READ_FROM
 from vgd_kernel.model.services import limits_of
 from vgd_kernel.toolkit.runtime.append_log import recorder_of
 from vgd_kernel.toolkit.runtime.folders import Input, inputs_named
+from vgd_kernel.toolkit.runtime.items import item_of
 from vgd_kernel.toolkit.runtime.path_templates import expand_dates, expand_path, is_template
 from vgd_kernel.toolkit.runtime.reuse import reuse_of
 from vgd_kernel.toolkit.security.guard import guard_of
@@ -182,6 +184,7 @@ class WriteTable(TableFileNode):
         browse={"path": Browse("new"), "template": Browse("file")},
     )
     always_returns: ClassVar[bool] = True
+    item_text_fields: ClassVar[Sequence[str]] = ("sheet",)
 
     path: Text = text_field(
         title="File", description="For example, result.xlsx or sales-{date}.csv."
@@ -369,6 +372,18 @@ class WriteTable(TableFileNode):
         templates = inputs_named(self.template)
         return [*written, *(replace(x, is_template=is_template(x.name)) for x in templates)]
 
+    def written_targets(self) -> Iterable[tuple[str, str]]:
+        return [(self.path, self.sheet)] if self.path else []
+
+    def _replaced(self, ctx: Context, locate: Callable[[str], str], msg: Message) -> list[Target]:
+        """Return the file, sheet or partitions that a message's table replaces."""
+        name = locate(self.file_name(ctx, msg))
+        if not name or self.keeps_rows:
+            return []
+        if self.partition_by and self._style_for(ctx, name).keeps_partitions:
+            return partition_targets(name, msg.get("payload"), self.partition_by)
+        return [(name, self.sheet)]
+
     def takes_deferred(self, sender: str) -> bool:
         return True
 
@@ -389,7 +404,9 @@ class WriteTable(TableFileNode):
 
     def _style_for(self, ctx: Context, name: str) -> Style:
         """Return the settings without defaults; those of a workbook depend on the other steps."""
-        style = self.file_style()
+        style, item = self.file_style(), item_of(ctx)
+        if item and ctx.id in item.shared_writers and not self.append:
+            return replace(style, keeps_partitions=True)
         if not name or style.of(name).format != "excel":
             return style
         from vgd_kernel.features.tables.files.shared_workbooks import workbook_style
@@ -523,7 +540,9 @@ class WriteTable(TableFileNode):
             msg["filename"] = locate(name) if has_setting else name
             return msg
 
-        write_any = streaming(ctx, self, work)
+        write_any = Replacements(ctx).guarding(
+            streaming(ctx, self, work), partial(self._replaced, ctx, locate)
+        )
 
         async def receive(msg: Message) -> Message | None:
             if not api_files.apis or not (name := self.file_name(ctx, msg)):

@@ -108,6 +108,10 @@ def pandas_script(
     plan = compile_flow(document, registry, {})  # the process's variables may be secrets
     if errors := [str(problem) for problem in plan.problems if problem.severity == "error"]:
         raise FlowError("\n".join(errors))
+    if plan.loops:
+        raise FlowError(
+            'A "for each" loop cannot be exported as a pandas script. Use to_python("flow").'
+        )
     nodes = _one_per_output({id: _with_path_variables(plan, id) for id in plan.nodes})
     senders: dict[str, list[str]] = {key: [] for key in nodes}
     for key, node in nodes.items():

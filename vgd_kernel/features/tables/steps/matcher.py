@@ -8,7 +8,8 @@ With three or more inputs, "a match by ID" has two meanings, and flows rely on b
 share the ID (`Matcher.match_all`), or any two do (`Matcher.match_pairwise`).
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, cast
 
 from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.model import Message
@@ -27,6 +28,13 @@ class InputTable:
     input: str
     msg: Message
     since_s: float = 0
+
+    @property
+    def parts(self) -> Mapping[str, Any]:
+        """Its place in a sequence, as *split* describes it; empty if it has none."""
+        parts = self.msg.get("parts")
+        is_part = isinstance(parts, Mapping) and "id" in parts and type(parts.get("index")) is int
+        return cast("Mapping[str, Any]", parts) if is_part else {}
 
     def shares_id(self, other: InputTable) -> bool:
         return self.msg.get("_msgid") == other.msg.get("_msgid")
@@ -69,6 +77,19 @@ class Matcher:
             group = _oldest_group(self.tables, inputs)
         return self._take(group)
 
+    def match_sequence(self, table: InputTable) -> list[InputTable]:
+        """Add a part of a sequence; return all its parts in their order, if it completes them."""
+        self.tables.append(table)
+        if len(self.tables) < (table.parts.get("count") or 0):
+            return []
+        group = self.sequence_of(table)
+        if len({x.parts.get("index") for x in group}) != sequence_length(group):
+            return []
+        return self._take(sorted(group, key=lambda each: each.parts["index"]))
+
+    def sequence_of(self, table: InputTable) -> list[InputTable]:
+        return [each for each in self.tables if each.parts.get("id") == table.parts["id"]]
+
     def match_pairwise(self, table: InputTable, inputs: Sequence[str]) -> list[InputTable]:
         """Add a table; return it and its partners, which keep waiting if an input has none."""
         self.tables.append(table)
@@ -106,6 +127,11 @@ class Matcher:
         taken = set(group)
         self.tables = [table for table in self.tables if table not in taken]
         return group
+
+
+def sequence_length(parts: Iterable[InputTable]) -> int:
+    """Return the number of parts that a sequence will have, or 0 until one of them tells."""
+    return max(each.parts.get("count") or 0 for each in parts)
 
 
 def _oldest_group(tables: Iterable[InputTable], inputs: Sequence[str]) -> list[InputTable]:

@@ -10,6 +10,7 @@ from vgd_kernel.features.tables.formats.options import TableError
 from vgd_kernel.features.tables.steps.handover import hand_over
 from vgd_kernel.model import Context, Message, Node
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.toolkit.runtime.items import item_of
 from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.values.deferred import is_deferred
 
@@ -107,7 +108,9 @@ def streaming(
 
     async def work(msg: Message) -> Message | None:
         table = msg.get("payload")
-        may_stream = platform(ctx).batch is None  # a form's download is written from memory
+        # A form's download is written from memory, and so are an item's partitions of a folder.
+        item = item_of(ctx)
+        may_stream = ctx.id not in item.shared_writers if item else platform(ctx).batch is None
         if may_stream and is_deferred(table) and (planner := planner_of(ctx)):
             return await hand_over(ctx, msg, [table], planner.write(ctx, node, msg, write))
         return await hand_over(ctx, msg, [table], write(msg))

@@ -4,13 +4,21 @@ from collections.abc import Awaitable, Callable, Sequence
 
 from vgd_kernel.features.tables.http_errors import warn_of_http_error
 from vgd_kernel.features.tables.steps.gap_notes import note_inputs, received_gaps
-from vgd_kernel.features.tables.steps.matcher import LONG_WAIT_S, MAX_WAITING, InputTable, Matcher
+from vgd_kernel.features.tables.steps.matcher import (
+    LONG_WAIT_S,
+    MAX_WAITING,
+    InputTable,
+    Matcher,
+    sequence_length,
+)
 from vgd_kernel.features.tables.steps.step import add_warnings
 from vgd_kernel.features.tables.steps.waiting_tables import WaitingTables, without_sender
 from vgd_kernel.features.tables.steps.warnings import expect_inputs
 from vgd_kernel.model import Context, Message, Receive
 from vgd_kernel.model.errors import QueueFullError
 from vgd_kernel.model.message import SENDER, step_results
+from vgd_kernel.toolkit.runtime.buffering import lacking_parts
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 
 def group_handler(
@@ -21,6 +29,7 @@ def group_handler(
     verb: str,
     input_of: Callable[[str], str] = str,
     on_wait: Callable[[Message, Matcher], None] = lambda msg, matcher: None,
+    gathers_sequences: bool = False,
 ) -> Receive:
     """Return a handler that holds tables until each input has one.
 
@@ -30,10 +39,22 @@ def group_handler(
         verb: What happens to the tables, for messages: ``appended``.
         input_of: Returns the input for a sender's ID. A table for no input is a group by itself.
         on_wait: Is called with each message that has to wait.
+        gathers_sequences: In a batch, the parts of a sequence on the only input are one group.
     """
     matcher = Matcher()
     waiting = WaitingTables(ctx, matcher, inputs())
-    expect_inputs(ctx, lambda: len(matcher.tables), "Check that every input sends one.")
+
+    def is_gathered(table: InputTable) -> bool:
+        is_single = gathers_sequences and table.parts and len(inputs()) == 1
+        return bool(is_single) and platform(ctx).is_in_batch
+
+    def lacking() -> str:
+        if not (first := next(filter(is_gathered, matcher.tables), None)):
+            return ""
+        parts = matcher.sequence_of(first)
+        return lacking_parts(len(parts), sequence_length(parts))
+
+    expect_inputs(ctx, lambda: len(matcher.tables), "Check that every input sends one.", lacking)
 
     def wait(table: InputTable) -> None:
         ctx.status("blue", "ring", "waiting for the other tables")
@@ -43,11 +64,16 @@ def group_handler(
         warn_of_http_error(ctx, msg)
         table = InputTable(input_of(msg.get(SENDER, "")), dict(msg), ctx.time())
         msg.pop(SENDER, None)
-        group, warning = _match(matcher, table, inputs(), verb)
+        if is_part := is_gathered(table):
+            group, warning = matcher.match_sequence(table), ""
+        else:
+            group, warning = _match(matcher, table, inputs(), verb)
         if not group:
             wait(table)
             return None
         messages = [msg if member is table else without_sender(member.msg) for member in group]
+        if is_part and (outer := messages[0].pop("parts").get("parts")):
+            messages[0]["parts"] = outer
         for other in messages[1:]:
             add_warnings(messages[0], other.get("warnings"))
         messages[0] |= step_results(messages)

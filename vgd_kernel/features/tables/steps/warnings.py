@@ -55,12 +55,18 @@ def show_result(
     ctx.status("yellow" if warnings else "green", "dot", text, details=details)
 
 
-def expect_inputs(ctx: Context, count: Callable[[], int], advice: str) -> None:
-    """Fail a run that ends while tables wait for others, unless a branch was not taken."""
+def expect_inputs(
+    ctx: Context, count: Callable[[], int], advice: str, lacking: Callable[[], str] = str
+) -> None:
+    """Fail a run that ends while tables wait for others, unless a branch was not taken.
+
+    Args:
+        lacking: Describes the missing parts of a sequence, which nothing excuses.
+    """
     inner = platform(ctx)
 
     def missing_input() -> str:
-        return "another table" if count() and not inner.may_lack_inputs else ""
+        return lacking() or ("another table" if count() and not inner.may_lack_inputs else "")
 
     inner.watch_inputs(missing_input)
     warn_of_leftovers(ctx, count, "table", advice)

@@ -295,6 +295,7 @@ _METHODS = {
     "append tables": Sugar(
         parameters=(_TABLE_ORDER,), example="flow.gather(orders, table).append_tables()"
     ),
+    "collect": Sugar(positional=(), example='node.collect(max_failed=2, types={"zip": "text"})'),
     "dataframe": Sugar(positional=(), lists=("columns",)),
     "plot": Sugar(
         positional=("kind",),
@@ -318,6 +319,7 @@ _METHODS = {
 _IN_MODULES = {
     "check table": ("cleaning", "CHECK_TABLE"),
     "clean table": ("cleaning", "CLEAN_TABLE"),
+    "for each": ("loops", "FOR_EACH"),
     "group rows": ("grouping", "GROUP_ROWS"),
     "join tables": ("join", "JOIN_TABLES"),
     "pipe": ("pipe", "PIPE"),
