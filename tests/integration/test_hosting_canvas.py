@@ -155,7 +155,7 @@ def test_a_canvas_asks_before_it_discards_questions_and_a_program_is_warned(
 
     # 2. the canvas asks first
     ask_once()
-    browser = Browser(paying("owner"))
+    browser = Browser(flow := paying("owner"))
     browser.command("deploy")
     assert "1 open question" in browser.wait(lambda frame: frame["kind"] == "consent")["message"]
     assert deployment.status()["revision"] == 2
@@ -174,4 +174,4 @@ def test_a_canvas_asks_before_it_discards_questions_and_a_program_is_warned(
     monkeypatch.setattr(Client, "has_ended", False)  # or a private one would start
     client._server.close()
     assert browser.state("Unknown")["waits"]
-    browser.widget.close()
+    flow._backend.hosting.close()  # or it would keep looking for a server
