@@ -141,6 +141,18 @@ def test_it(number): pass
 
 
 @pytest.mark.exhaustive
+def test_only_the_first_cases_of_a_table_are_unit_tests(tmp_path):
+    tests = """
+import pytest
+@pytest.mark.exhaustive_after(2)
+@pytest.mark.parametrize("case", [pytest.param("server", marks=pytest.mark.integration), *"abc"])
+def test_it(case): pass
+"""
+    rows, _ = run_pytest(tmp_path, tests, "--tier=unit")
+    assert [name for name, *_ in rows] == ["test_all.py::test_it[a]", "test_all.py::test_it[b]"]
+
+
+@pytest.mark.exhaustive
 def test_a_failure_is_logged_with_its_phase_and_message(tmp_path):
     tests = """
 import pytest

@@ -8,7 +8,8 @@ or start a program that their ``starts`` mark does not name.
 Generated cases (Hypothesis) and tables of corner cases (marked ``exhaustive``) are in the
 integration tier only to keep the first one quick, so the rules of unit tests still hold for them,
 unless another mark lifts those. They *rotate*: a run of the integration tier has a fifth of them,
-and the long tier has them all.
+and the long tier has them all. ``exhaustive_after(N)`` makes corner cases of all but the first N
+cases of a parametrized test.
 """
 
 import ast
@@ -19,7 +20,7 @@ import re
 import shutil
 import sys
 import uuid
-from collections import defaultdict
+from collections import Counter, defaultdict
 from pathlib import Path
 
 import dialing
@@ -199,8 +200,21 @@ def _left_to_other_turns(items):
         yield from set(cases) - set(rotation.due(file, cases))
 
 
+def _mark_later_cases(items):
+    """Apply ``exhaustive_after``. It counts by tier, so a first case on a server stays as well."""
+    counts = Counter()
+    for item in items:
+        mark = item.get_closest_marker("exhaustive_after")
+        if mark and not has_many_cases(item):
+            table = (item.function, tier_of(item))
+            counts[table] += 1
+            if counts[table] > mark.args[0]:
+                item.add_marker("exhaustive")
+
+
 def pytest_collection_modifyitems(config, items):
     """Select one tier. By default, select the long tests only if ``-m`` names them."""
+    _mark_later_cases(items)
     has_long = re.search(r"\blong\b", config.getoption("markexpr"))
     tiers = [tier] if (tier := config.getoption("tier")) else TIERS if has_long else TIERS[:2]
     deselected = {item for item in items if tier_of(item) not in tiers}
