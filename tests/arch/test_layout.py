@@ -43,7 +43,8 @@ def test_the_top_level_is_what_the_design_says() -> None:
 def test_nothing_draws_from_the_users_random_generator() -> None:
     draw = re.compile(r"(?<![\w.`])random\.(random|uniform|choices?|sample|shuffle|\w*rand\w+)\(")
     files = [*(ROOT / "vgd_kernel").rglob("*.py"), *(ROOT / "server_ext").rglob("*.py")]
-    assert [str(file) for file in files if draw.search(file.read_text("utf-8"))] == []
+    texts = {str(file): file.read_text("utf-8") for file in files}
+    assert [name for name, text in texts.items() if "random." in text and draw.search(text)] == []
 
 
 def test_no_module_is_called_utils_or_helpers() -> None:
@@ -59,7 +60,7 @@ def test_only_the_settings_read_the_environment() -> None:
         for package in packages
         for path in package.rglob("*.py")
         # a process that gets its variables with its task may set them
-        if re.search(r"\bos\.(environ(?!\.update\()|getenv)\b", path.read_text("utf-8"))
+        if re.search(r"os\.(environ(?!\.update\()|getenv)\b", path.read_text("utf-8"))
     ]
     assert sorted(readers) == ["vgd_kernel/settings.py", "vgd_kernel/system/host.py"]
 

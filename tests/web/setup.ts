@@ -7,7 +7,11 @@ import { installFeatures } from '../../labextension/src/canvas/features.js';
 import { canvasFeatures } from '../../labextension/src/generated/canvas.js';
 
 installFeatures(canvasFeatures);
-configure({ asyncUtilTimeout: 60_000 }); // for what hangs; a busy machine is no failure
+configure({
+  asyncUtilTimeout: 60_000, // for what hangs; a busy machine is no failure
+  // else each look of `findBy` that finds nothing yet prints the whole page into its error
+  getElementError: message => new Error(message ?? '')
+});
 
 class FakeResizeObserver {
   constructor(private readonly callback: ResizeObserverCallback) {}

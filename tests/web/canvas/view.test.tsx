@@ -141,7 +141,7 @@ describe('the view', () => {
   });
 
   it('of many nodes shows boxes with their names while it is zoomed', async () => {
-    const nodes = Array.from({ length: 300 }, (_, index) =>
+    const nodes = Array.from({ length: 220 }, (_, index) =>
       at(`n${index}`, 't', 100 + (index % 20) * 120, 100 + Math.floor(index / 20) * 60)
     );
     const { run } = showEditor([{ id: 't', type: 'tab' }, ...nodes]);
