@@ -1,5 +1,6 @@
 """The simulated gossip follows its rules; the seeds are fixed."""
 
+import pytest
 from mesh.simulation import Swarm
 
 
@@ -11,5 +12,6 @@ def test_a_thousand_members_know_of_a_newcomer_and_of_a_death_and_bury_nobody_al
         assert not swarm.is_buried_alive()
 
 
+@pytest.mark.exhaustive
 def test_a_network_that_loses_nearly_everything_does_bury_the_living():
     assert Swarm(1000, "large", 0, loss=0.97).is_buried_alive()

@@ -49,6 +49,7 @@ def test_json_has_a_problem_for_each_node(check):
     )
 
 
+@pytest.mark.exhaustive
 def test_types_of_no_known_package_are_referred_to_the_packages_that_the_flow_lists(check):
     entries = nodes("acme in", "acme in", "acme out")
     assert check(entries)[1][-1].endswith("2 errors, 0 warnings")
@@ -91,6 +92,7 @@ def test_stale_links_beside_a_working_one_are_one_note(check):
     assert note.endswith("stale link IDs: old, older.")
 
 
+@pytest.mark.exhaustive
 def test_the_choice_of_an_engine_is_a_note(check):
     flow = Flow()
     flow.inject().function("msg.payload = {x: 2, g() { return this.x }}.g(); return msg;").debug()

@@ -84,6 +84,7 @@ def test_a_run_in_which_a_node_failed_says_so_by_its_exit_code(
     assert main(run) == 0
 
 
+@pytest.mark.exhaustive
 def test_the_log_names_nodes_and_summarizes_repeated_warnings(
     flow: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -109,6 +110,7 @@ def test_the_log_names_nodes_and_summarizes_repeated_warnings(
     ]
 
 
+@pytest.mark.exhaustive
 def test_a_syntax_error_in_javascript_is_bad_config_too(
     flow: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -233,6 +235,7 @@ def test_a_node_that_raises_is_reported_and_the_run_goes_on(
     assert "division by zero" in captured.err
 
 
+@pytest.mark.exhaustive
 def test_a_node_that_never_returns_is_interrupted_and_named(
     flow: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -249,6 +252,7 @@ def test_a_node_that_never_returns_is_interrupted_and_named(
     assert 'node "python (py)"' in captured.err
 
 
+@pytest.mark.exhaustive
 @pytest.mark.starts("python")
 @pytest.mark.parametrize("end", ["timeout", "signal"])
 def test_a_step_without_a_time_limit_ends_with_the_command(tmp_path, end):
@@ -272,6 +276,7 @@ def test_a_step_without_a_time_limit_ends_with_the_command(tmp_path, end):
     assert process.returncode == 0
 
 
+@pytest.mark.exhaustive
 @pytest.mark.starts("python")
 def test_an_idle_batch_says_how_to_end_the_command(flow):
     program = "from vgd_kernel.cli.start import start; start()"

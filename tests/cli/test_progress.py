@@ -48,6 +48,7 @@ def test_a_terminal_shows_how_much_of_how_much_is_done() -> None:
     assert "fit" in text
 
 
+@pytest.mark.exhaustive
 @pytest.mark.starts("python")
 def test_a_script_that_imports_ipykernel_prints_no_widget() -> None:
     code = "import ipykernel.zmqshell" + SCRIPT.format(after_s=0)

@@ -48,6 +48,7 @@ def write(path: Path, *entries: dict[str, Any]) -> Path:
     return path
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize("kind", UNFINISHED)
 def test_the_rest_runs_and_the_node_is_named(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], kind: str
@@ -62,6 +63,7 @@ def test_the_rest_runs_and_the_node_is_named(
     assert capsys.readouterr().out == ""
 
 
+@pytest.mark.exhaustive
 def test_a_source_that_fails_a_moment_after_its_start_is_no_success(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -74,6 +76,7 @@ def test_a_source_that_fails_a_moment_after_its_start_is_no_success(
     assert ' (w)" (watch) could not start' in captured.err
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("kind", ["JavaScript", "Python"])
 def test_a_message_for_a_node_that_was_left_out_is_no_success(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], kind: str
@@ -93,6 +96,7 @@ class Reports:
         pass
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("kind", ["JavaScript", "type", "port"])
 def test_a_job_does_the_rest_and_fails_with_the_reason(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], kind: str
@@ -108,6 +112,7 @@ def test_a_job_does_the_rest_and_fails_with_the_reason(
     assert "[heating] payload: 21" in capsys.readouterr().out
 
 
+@pytest.mark.exhaustive
 def test_a_run_has_the_warning_of_a_table_step(tmp_path: Path) -> None:
     (tmp_path / "a.csv").write_text("n\n1\n2\nx\n")
     fields = {"path": str(tmp_path / "a.csv"), "types": [{"column": "n", "type": "number"}]}

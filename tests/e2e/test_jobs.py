@@ -134,6 +134,7 @@ def test_a_notebook_is_scheduled_watched_compared_changed_and_removed(lab: Lab, 
     assert found == [], "\n".join(found)
 
 
+@pytest.mark.exhaustive
 def test_the_form_opens_empty_and_tags_the_cell_of_a_parameter(lab: Lab, page: Page) -> None:
     cells = [nbformat.v4.new_code_cell(code) for code in ('town = "Oslo"', "print(town)")]
     notebook = nbformat.v4.new_notebook(cells=cells)

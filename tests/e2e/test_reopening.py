@@ -173,6 +173,7 @@ def test_all_views_show_one_flow_and_an_edit_is_asked_about_and_exported(
     assert "widget-view" not in made
 
 
+@pytest.mark.exhaustive
 def test_a_notebook_without_the_extension_has_the_widget(lab: Lab, other_page: Page) -> None:
     page = other_page  # the shared one has loaded the extension
     config = Path(lab.environment["JUPYTER_CONFIG_DIR"]) / "labconfig" / "page_config.json"

@@ -118,6 +118,7 @@ flow"""
     picture(page, "steps-after-rerun")
 
 
+@pytest.mark.exhaustive
 def test_steps_from_the_keyboard_are_written_into_the_cell(lab: Lab, page: Page) -> None:
     (lab.root / "rides.csv").write_text(RENTALS)
     cell = """from vgd_kernel import Flow

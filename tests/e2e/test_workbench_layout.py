@@ -84,6 +84,7 @@ def expect_room(page: Page, nodes: int, rows: int, columns: int) -> None:
     expect(page.get_by_test_id("data-grid")).to_have_count(1)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("width", "height", "nodes", "rows", "columns"),
     [(1440, 900, 8, 8, 8), pytest.param(1280, 720, 5, 5, 6, marks=pytest.mark.long)],

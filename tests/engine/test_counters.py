@@ -20,6 +20,7 @@ def chains(node, count, length=3):
     ]
 
 
+@pytest.mark.exhaustive
 async def test_a_frame_of_a_large_flow_costs_what_changed(flow, node):
     entries = chains(node, 1000)
     async with flow(entries) as bench:
@@ -50,6 +51,7 @@ def at_random(ctx):
     return receive
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("seed", range(4))
 async def test_what_is_counted_is_the_same_as_what_is_looked_up(flow, node, seed):
     rng = random.Random(seed)

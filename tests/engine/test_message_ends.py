@@ -15,6 +15,7 @@ def by_sign(source):
     return source.switch(msg.payload > 0, otherwise=True, name="sign")
 
 
+@pytest.mark.exhaustive
 def test_each_item_of_a_map_ends_alone_although_code_handles_the_others():
     flow = Flow()
     source = flow.inject().change(topic="number")
@@ -52,6 +53,7 @@ def test_a_copy_on_another_output_still_responds(wired):
     assert flow.call(2)["topic"] == "b"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("via", ["delay", "complete", "catch"])
 def test_a_copy_in_a_holding_node_still_responds(via):
     flow = Flow()
@@ -115,6 +117,7 @@ def test_a_request_that_is_stored_in_a_context_gets_its_response_later(post):
         assert post(1).text == "later"
 
 
+@pytest.mark.exhaustive
 def test_a_flow_of_node_red_leaves_the_request_open(post):
     flow = Flow()
     by_sign(webhook(flow)).http_response()

@@ -122,6 +122,7 @@ async def test_a_stream_runs_it_for_each_wire(flow, node, diamond):
         assert ran(bench).count("z") == 2
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize("seed", range(20))
 async def test_each_model_of_a_graph_runs_once_after_its_inputs(flow, node, seed):
     rng = random.Random(seed)
@@ -321,6 +322,7 @@ async def test_subflows_carry_the_setting(flow, node, place):
         assert bench.got["end"] == [{"_msgid": "1"}]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("type", "settings", "field"),
     [

@@ -59,6 +59,7 @@ async def test_a_handler_that_swallows_exceptions_is_interrupted_too(flow, node)
         assert "did not return within 0.05 s" in record.text
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "call",
     [lambda: re.match("(a+)+$", "a" * 40 + "b"), lambda: time.sleep(60)],
@@ -107,6 +108,7 @@ async def test_a_timer_that_never_returns_is_interrupted(flow, node):
         assert "did not return" in bench.of(LogRecord)[0].text
 
 
+@pytest.mark.exhaustive
 async def test_many_fast_messages_are_not_a_slow_node(flow, node, monkeypatch):
     cpu_clock = SimpleNamespace(monotonic=time.process_time)  # to wait for a core is not slow
     monkeypatch.setattr("vgd_kernel.engine.scheduling.watchdog.time", cpu_clock)
@@ -252,6 +254,7 @@ async def test_a_node_that_does_not_return_from_its_start_is_left_out(flow, node
         assert len(bench.got["b"]) == 1
 
 
+@pytest.mark.exhaustive
 async def test_work_that_always_ends_has_no_limit_of_time(flow, node):
     def works(ctx):
         def receive(msg):

@@ -112,6 +112,7 @@ async def test_the_nodes_of_a_folder_reach_a_remote_worker_or_are_named(
         assert await shouts("own")
 
 
+@pytest.mark.exhaustive
 def test_a_served_flows_file_uses_the_packages_of_its_folder(tmp_path):
     write_package(tmp_path, "shout")
     name = {"t": "set", "p": "payload", "pt": "msg", "to": "req.params.name", "tot": "msg"}

@@ -136,6 +136,7 @@ async def test_a_frozen_worker_is_replaced(tmp_path, ticks, caplog):
         assert "Killing worker local-1" in caplog.text
 
 
+@pytest.mark.exhaustive
 async def test_flows_go_on_when_the_scheduler_dies_and_workers_join_the_next_one(
     tmp_path, ticks, processes, port
 ):

@@ -64,6 +64,7 @@ async def test_a_plain_dask_worker_hosts_a_flow_whose_nodes_send_tasks_and_ends_
         await running.stop()
 
 
+@pytest.mark.exhaustive
 async def test_the_plugin_lets_running_and_later_workers_host_flows_until_it_is_unregistered(
     tmp_path, ticks, processes, port
 ):

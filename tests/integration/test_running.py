@@ -289,6 +289,7 @@ async def test_a_workflow_of_notebooks_goes_on_where_it_failed(tmp_path: Path) -
     assert any(each.text.startswith("fit.ipynb: ") for each in told)
 
 
+@pytest.mark.exhaustive
 async def test_a_retry_without_its_folder_starts_over_and_a_resume_is_refused(
     tmp_path: Path,
 ) -> None:

@@ -62,6 +62,7 @@ def test_partitions_are_replaced_kept_and_appended_as_in_a_local_folder(s3, sale
     assert s3.files().exists("lake/sales-old/shop=east/part-0.parquet")
 
 
+@pytest.mark.exhaustive
 def test_a_report_replaces_its_own_sheets_and_no_others(s3, sales):
     url = "s3://lake/shops.xlsx"
     fields = {"workbook": url, "sheets_by": "shop", **s3.arguments}
@@ -91,6 +92,7 @@ def test_a_connection_that_is_collected_in_a_flow_s_loop_is_closed_in_its_own(s3
     wait_until(lambda: session.closed, "the end of the session")
 
 
+@pytest.mark.exhaustive
 def test_a_file_is_updated_by_key_and_takes_no_partitions(s3, sales):
     url = "s3://lake/one.parquet"
     sales().write_table(url, keys=["id"], **s3.arguments).output()

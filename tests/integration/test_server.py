@@ -154,6 +154,7 @@ def test_a_notebook_is_scheduled_and_run_once(client, tmp_path, capsys, monkeypa
     assert client.jobs() == []
 
 
+@pytest.mark.exhaustive
 def test_the_server_ends_with_the_process_that_started_it(tmp_path):
     script = (
         "import json, os, signal, time\n"

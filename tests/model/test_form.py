@@ -56,6 +56,7 @@ def test_a_class_without_a_schema_says_so_in_its_place_of_the_catalogue():
     assert "CallableSchema" in described["schema"]["x-vgd"]["broken"]
 
 
+@pytest.mark.exhaustive_after(20)
 @pytest.mark.parametrize("cls", installed().classes.values(), ids=lambda cls: cls.spec.type)
 def test_conditions_of_the_catalogue_name_neighbours_and_possible_values(cls):
     schema = describe(cls)["schema"]

@@ -13,6 +13,7 @@ FILE = Path(__file__).parents[1] / "web/fixtures/labels.json"
 SHARED = json.loads(FILE.read_text("utf-8"))
 
 
+@pytest.mark.exhaustive_after(10)
 @pytest.mark.parametrize("case", SHARED["cases"], ids=lambda case: case["label"])
 def test_a_node_says_what_it_does_as_in_node_red(case):
     entry = case["entry"]

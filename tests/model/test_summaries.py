@@ -24,6 +24,7 @@ def lines(entry):
     return list(node_lines(entry, cls, node_label(entry, cls)))
 
 
+@pytest.mark.exhaustive_after(6)
 @pytest.mark.parametrize("case", SHARED["cases"], ids=lambda case: " / ".join(case["lines"]))
 def test_a_table_step_says_what_it_does_in_a_second_line(case):
     assert lines(case["entry"]) == case["lines"]
@@ -36,6 +37,7 @@ def test_the_browser_is_tested_with_the_current_types():
         assert {key: described[key] for key in known} == known
 
 
+@pytest.mark.exhaustive_after(4)
 @pytest.mark.parametrize(
     ("type", "fields", "summary"),
     [

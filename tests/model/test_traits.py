@@ -36,6 +36,7 @@ def test_a_node_that_passes_messages_through_passes_them_once():
     assert junction.sees_only_message
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize("name", TRAITS)
 def test_a_package_may_have_a_field_with_the_name_of_a_trait(name):
     cls = create_model("Own", __base__=Plain, **{name: str})

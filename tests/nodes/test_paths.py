@@ -86,6 +86,7 @@ class Recording(RunFolder):
         return super().locate(name)
 
 
+@pytest.mark.exhaustive_after(5)
 @pytest.mark.asyncio
 @pytest.mark.parametrize(("type", "field"), PATH_FIELDS)
 async def test_a_path_is_resolved_by_the_flows_folder(type, field, tmp_path, monkeypatch):

@@ -66,12 +66,14 @@ def test_a_loop_gets_the_pieces_and_a_call_the_whole(flow):
             list(run.pieces("a*"))
 
 
+@pytest.mark.exhaustive
 @pytest.mark.asyncio
 async def test_async_for_gets_the_pieces(flow):
     async with flow.run() as run:
         assert [piece async for piece in run.pieces("ab")] == ["a", "b"]
 
 
+@pytest.mark.exhaustive
 def test_to_leave_the_loop_gives_the_question_up(flow):
     with flow.run() as run:
         for piece in run.pieces("a.b"):

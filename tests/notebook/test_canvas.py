@@ -70,6 +70,7 @@ def test_a_question_is_answered_by_the_live_run(flow, browser):
     assert browser.ask("run.metrics")["out"]["received"] == 1
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("has_stopped", [False, True])
 def test_a_chart_that_was_drawn_before_the_canvas_opened_is_shown(flow, has_stopped):
     flow["start"].plot("bar", x="city", y="n", id="chart")
@@ -191,6 +192,7 @@ def test_values_that_an_edit_only_moves_are_kept():
     assert result == {"times": ["new", first, second], "pair": [1, day]}
 
 
+@pytest.mark.exhaustive
 def test_what_is_held_can_be_dropped_and_a_breakpoint_removed(flow, browser):
     run = flow.run()
     browser.ask("debug.set", node="out", source="start", port=0, pause_all=False)
@@ -204,6 +206,7 @@ def test_what_is_held_can_be_dropped_and_a_breakpoint_removed(flow, browser):
     assert run.values("out") == [2]
 
 
+@pytest.mark.exhaustive
 def test_a_breakpoint_of_python_code_is_shown_and_can_be_removed(flow, browser):
     run = flow.run()
     run.debugger.add("out")
@@ -238,6 +241,7 @@ def test_the_chart_of_a_node_is_part_of_its_data(flow, browser):
     assert figure["data"][0]["y"] == [1, 2]  # no axis is chosen, so the first column is drawn
 
 
+@pytest.mark.exhaustive
 def test_a_half_applied_edit_is_not_reported_as_a_problem(flow, browser):
     flow.run()
     gone = flow["out"].id
@@ -248,6 +252,7 @@ def test_a_half_applied_edit_is_not_reported_as_a_problem(flow, browser):
     assert "not in the flow" not in str(state["problems"])
 
 
+@pytest.mark.exhaustive
 def test_an_edit_is_told_to_be_not_in_the_run_until_it_is_started_again(flow, browser):
     def last():
         return [frame["edited"] for frame in browser.frames if frame["kind"] == "state"][-1]
@@ -280,6 +285,7 @@ def test_a_part_of_the_flow_runs_by_itself(flow, browser):
     assert flow.live.values("out") == [6]
 
 
+@pytest.mark.exhaustive
 def test_one_node_of_a_running_flow_can_be_tried_without_its_messages_going_on(flow, browser):
     flow.add("python", name="work", code="return msg") >> flow["out"]
     run = flow.run()
@@ -298,6 +304,7 @@ def test_what_leads_to_a_node_runs_from_its_buttons_on(flow, browser):
     assert flow.live.values("out") == [7]
 
 
+@pytest.mark.exhaustive
 def test_a_recording_is_gone_through_from_the_canvas_also_after_the_run(flow, browser):
     browser.ask("record.start")
     flow.run().send("start", 3)
@@ -317,6 +324,7 @@ def test_a_recording_is_gone_through_from_the_canvas_also_after_the_run(flow, br
     assert case["expect"] == [{"node": "out", "messages": [{"payload": 3, "topic": ""}]}]
 
 
+@pytest.mark.exhaustive
 def test_test_cases_of_the_flow_are_played_with_their_differences(flow, browser):
     tests = [
         {

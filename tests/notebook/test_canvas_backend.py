@@ -14,6 +14,7 @@ def leave_block(flow):
         pass
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "stop", [Flow.stop, leave_block, lambda flow: asyncio.run(flow.live.astop())]
 )
@@ -28,6 +29,7 @@ def test_the_canvas_is_told_once_that_the_run_has_stopped(stop, is_shown_first):
     assert [frame["running"] for frame in frames if frame["kind"] == "state"] == [True, False]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("is_shown_first", [True, False])
 def test_a_canvas_gets_the_events_from_before_it_followed_the_run(is_shown_first, monkeypatch):
     flow, frames = Flow(), []

@@ -48,6 +48,7 @@ def test_values_of_one_message_meet_though_others_are_on_their_way() -> None:
     assert flow.check() == ()
 
 
+@pytest.mark.exhaustive
 def test_several_inputs_are_the_values_of_the_payload_by_their_names() -> None:
     source = (
         "def scaled(a, factor): return a * factor\ndef total(scaled, a, b): return scaled + a + b"
@@ -69,6 +70,7 @@ def test_functions_of_the_whole_message_stand_in_a_row() -> None:
         assert run.values() == [4, 6]
 
 
+@pytest.mark.exhaustive
 def test_asynchronous_functions_and_generators_give_their_values() -> None:
     source = (
         "import asyncio\nasync def later(n):\n    await asyncio.sleep(0)\n    return n + 1\n"
@@ -78,6 +80,7 @@ def test_asynchronous_functions_and_generators_give_their_values() -> None:
     assert flow_of_cell(Flow("later"), source).map([1]) == [[4, -4]]
 
 
+@pytest.mark.exhaustive
 def test_each_end_has_a_result_of_its_own() -> None:
     source = "def half(n): return n / 2\ndef root(n): return n ** 0.5\n"
     with flow_of_cell(Flow("ends"), source).run() as run:

@@ -167,6 +167,7 @@ def test_what_cannot_go_along_is_refused_in_a_sentence(
         Flow().add(function)
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize(
     ("body", "changed"),
     [
@@ -252,6 +253,7 @@ def test_a_deployed_function_node_has_its_decorators():
     assert names["handle"]({"payload": 1}) == {"payload": 14}
 
 
+@pytest.mark.exhaustive
 def test_a_graph_has_later_assignments_to_its_objects_and_functions(monkeypatch):
     cell = """
 class Rates: vat = 19
@@ -282,6 +284,7 @@ def result_of(function, **options):
     return names["handle"]({})
 
 
+@pytest.mark.exhaustive
 def test_a_helper_is_defined_under_the_name_that_the_code_uses():
     def unnamed(function):  # a decorator without functools.wraps
         return lambda: 10 * function()
@@ -299,6 +302,7 @@ def test_a_helper_is_defined_under_the_name_that_the_code_uses():
     assert result_of(handle) == handle({}) == (70, True, 1, 2)
 
 
+@pytest.mark.exhaustive
 def test_a_class_that_was_defined_twice_keeps_its_own_body():
     class Tax:
         def rate(self):
@@ -341,6 +345,7 @@ def test_defaults_and_attributes_have_the_values_that_python_uses(monkeypatch):
         assert names["handle"]({}) == function({})
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize(
     ("body", "is_changed"),
     [
@@ -394,6 +399,7 @@ IS_COMPLETE = pd.Series([1]).notna().all()
 LATEST = pd.Series(pd.to_datetime(["2024-01-31"]).as_unit("ns")).to_numpy().max()
 
 
+@pytest.mark.exhaustive
 def test_a_numpy_scalar_behaves_as_in_the_notebook():
     def check(msg):
         return {"payload": [bool(~IS_COMPLETE), str(LATEST)]}
@@ -411,6 +417,7 @@ def test_a_call_does_not_change_its_argument():
     assert rows == [1]
 
 
+@pytest.mark.exhaustive
 def test_a_function_of_an_edited_module_is_imported_at_every_rerun(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.syspath_prepend(tmp_path)

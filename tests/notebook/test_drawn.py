@@ -53,6 +53,7 @@ def test_a_flow_that_nobody_drew_on_leaves_no_trace(kernel):
     assert "vgd" not in kernel.document["metadata"]
 
 
+@pytest.mark.exhaustive
 def test_a_node_that_was_deleted_on_the_canvas_can_be_used_by_later_cells(kernel):
     def later():
         flow["one"].set(info="note") >> flow.add("debug", name="out")
@@ -90,6 +91,7 @@ def test_who_changed_the_same_field_as_the_code_is_asked(kernel):
     flow.run().stop()
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("side", "value"), [("ours", "50"), ("theirs", "45")])
 def test_what_is_decided_on_the_canvas_stays_decided(kernel, side, value):
     Hand(kernel.cell(first(info="40"), "a")).set("one", info="50")
@@ -103,6 +105,7 @@ def test_what_is_decided_on_the_canvas_stays_decided(kernel, side, value):
     assert flow.entry("one")["info"] == value
 
 
+@pytest.mark.exhaustive
 def test_an_edit_waits_while_a_cell_builds_its_node_again(kernel):
     flow = kernel.cell(first(), "a")
     Hand(flow).set("one", info="drawn")
@@ -118,6 +121,7 @@ def test_an_edit_waits_while_a_cell_builds_its_node_again(kernel):
     assert "no cell has created these nodes: one" in repr(flow.edits)
 
 
+@pytest.mark.exhaustive
 def test_who_types_the_value_of_the_code_is_asked_no_more(kernel):
     Hand(kernel.cell(first(info="40"), "a")).set("one", info="50")
     flow = kernel.cell(first(info="45"), "a")
@@ -130,6 +134,7 @@ def test_who_types_the_value_of_the_code_is_asked_no_more(kernel):
     assert len(flow.edits) == 0
 
 
+@pytest.mark.exhaustive
 def test_a_node_stays_itself_when_it_is_renamed_or_another_is_put_before_it(kernel):
     def build(*names):
         def cell():
@@ -163,6 +168,7 @@ def test_two_flows_of_one_name_in_one_notebook_have_edits_of_their_own(kernel):
         kernel.restart()
 
 
+@pytest.mark.exhaustive
 def test_a_flow_may_have_a_name_that_no_file_can_have(kernel):
     def build(name):
         def cell():
@@ -179,6 +185,7 @@ def test_a_flow_may_have_a_name_that_no_file_can_have(kernel):
         assert kernel.cell(build(name), name).entry("one")["info"] == name
 
 
+@pytest.mark.exhaustive
 def test_what_cannot_be_written_is_told_once_on_the_canvas_and_in_the_log(
     kernel, monkeypatch, caplog
 ):
@@ -197,6 +204,7 @@ def test_what_cannot_be_written_is_told_once_on_the_canvas_and_in_the_log(
     assert stored_edits(kernel)[0]["canvas"] == {"x": 2}
 
 
+@pytest.mark.exhaustive
 def test_the_canvas_hears_how_many_edits_are_kept_also_one_that_comes_later(kernel):
     flow = kernel.cell(first(), "a")
     hand = Hand(flow)
@@ -215,6 +223,7 @@ def test_the_canvas_hears_how_many_edits_are_kept_also_one_that_comes_later(kern
     assert flow._edit_mode.tracker.summary() == {"edits": 2}
 
 
+@pytest.mark.exhaustive
 def test_discarded_edits_stay_discarded_though_an_older_output_has_them(kernel):
     Hand(kernel.cell(first(), "a")).set("one", name="drawn")
     kernel.cell(first(), "a").edits.drop()
@@ -224,6 +233,7 @@ def test_discarded_edits_stay_discarded_though_an_older_output_has_them(kernel):
     assert kernel.cell(first(), "a").entry("one")["name"] == "one"
 
 
+@pytest.mark.exhaustive
 def test_edits_follow_code_that_moves_to_another_cell(kernel):
     Hand(kernel.cell(first(), "a", 'Flow("first")')).set("one", name="drawn")
     kernel.cell(lambda: None, "a", "import json")
@@ -239,6 +249,7 @@ def test_an_edit_that_has_not_reached_the_page_survives_an_autosave(kernel):
     assert kernel.cell(first(), "a").entry("one")["name"] == "drawn"
 
 
+@pytest.mark.exhaustive
 def test_an_edit_that_was_typed_into_the_cell_is_no_edit_any_more(kernel):
     Hand(kernel.cell(first(info="40"), "a")).set("one", info="50")
     assert len(kernel.cell(first(info="50"), "a").edits) == 0
@@ -247,6 +258,7 @@ def test_an_edit_that_was_typed_into_the_cell_is_no_edit_any_more(kernel):
     assert flow.entry("one")["info"] == "60"
 
 
+@pytest.mark.exhaustive
 def test_a_flow_from_a_file_takes_its_edits_in_when_it_is_saved(kernel, monkeypatch):
     monkeypatch.chdir(kernel.folder)
     first()().save("first.flow.json")
@@ -282,6 +294,7 @@ def test_edits_are_offered_as_code(kernel):
     assert flow.edits.code() == answer["after"]
 
 
+@pytest.mark.exhaustive
 def test_a_revision_that_is_brought_back_stays_when_the_cell_runs_again(kernel, monkeypatch):
     monkeypatch.setenv("VGD_STATE_DIR", str(kernel.folder / "state"))
     flow = kernel.cell(first(info="40"), "a")
@@ -291,6 +304,7 @@ def test_a_revision_that_is_brought_back_stays_when_the_cell_runs_again(kernel, 
     assert kernel.cell(first(info="40"), "a").entry("one")["info"] == "40"
 
 
+@pytest.mark.exhaustive
 def test_a_value_that_a_later_cell_sets_is_no_change_when_all_cells_run_again(kernel):
     flow = kernel.cell(first(info="40"), "a")
     kernel.cell(lambda: flow["one"].set(info="45"), "b")

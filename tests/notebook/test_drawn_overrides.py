@@ -55,6 +55,7 @@ def test_canvas_output_picture_and_text_name_the_overrides(kernel):
         assert picture.count('stroke-width="3"') == 2
 
 
+@pytest.mark.exhaustive
 def test_rows_of_settings_read_as_python(kernel):
     def cell():
         flow = Flow("x")
@@ -67,6 +68,7 @@ def test_rows_of_settings_read_as_python(kernel):
     assert repr(flow).endswith('summaries = n=col("units").mean() (code: n=col("units").sum())')
 
 
+@pytest.mark.exhaustive
 def test_step_settings_from_the_canvas_are_named_and_outlast_a_rerun(kernel):
     def cell():
         flow = Flow("x")
@@ -79,6 +81,7 @@ def test_step_settings_from_the_canvas_are_named_and_outlast_a_rerun(kernel):
     assert repr(flow).endswith("end: wait = True (code: not set)\n  end: retries = 3 (code: 2)")
 
 
+@pytest.mark.exhaustive
 def test_a_move_is_an_override_only_if_it_reorders_inputs(kernel):
     def cell():
         flow = Flow("two")

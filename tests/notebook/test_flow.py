@@ -179,6 +179,7 @@ def test_a_flow_shows_as_svg_and_text_too(flow: Flow) -> None:
     assert shown["text/plain"] == '<Flow "first": 3 nodes>'
 
 
+@pytest.mark.exhaustive
 def test_the_test_cases_of_a_flow_are_played(flow: Flow) -> None:
     case = FlowCase(
         name="doubles",
@@ -190,6 +191,7 @@ def test_the_test_cases_of_a_flow_are_played(flow: Flow) -> None:
     assert len(flow.test(only="other")) == 0
 
 
+@pytest.mark.exhaustive
 def test_a_part_of_a_flow_begins_as_one_and_tells_steps_what_they_need_not_do_again():
     flow = Flow("parts")
     seen = flow.add("python", id="seen", code="return {'payload': env.get('VGD_RUN_SINCE')}")

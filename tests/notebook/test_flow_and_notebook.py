@@ -126,6 +126,7 @@ def show():
 """What a flow uses of Matplotlib, which the project does without."""
 
 
+@pytest.mark.exhaustive
 def test_what_a_cell_draws_with_matplotlib_stands_below_its_node_as_a_picture(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -156,6 +157,7 @@ def test_what_a_cell_draws_with_matplotlib_stands_below_its_node_as_a_picture(
     assert [cell["source"] for cell in back["cells"][1:]] == [source for _, _, source in cells]
 
 
+@pytest.mark.exhaustive
 def test_what_a_cell_shows_by_its_last_line_stands_below_its_node(tmp_path: Path) -> None:
     cells = [
         ("code", None, "rows = [3, 1]\nrows;"),
@@ -179,6 +181,7 @@ def test_what_a_cell_shows_by_its_last_line_stands_below_its_node(tmp_path: Path
     assert [cell["source"] for cell in back["cells"][1:]] == [source for _, _, source in cells]
 
 
+@pytest.mark.exhaustive
 def test_any_flow_becomes_a_notebook_and_a_program_that_run_it(tmp_path: Path) -> None:
     flow = Flow("plant")
     (

@@ -42,6 +42,7 @@ def above(source, least):
     return source.filter_rows(col("units") > least)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("wait", [True, False])
 def test_an_edit_recomputes_table_steps_and_the_run_keeps_its_value(flow, wait):
     large = above(flow.read_table("sales.csv"), 40)
@@ -55,6 +56,7 @@ def test_an_edit_recomputes_table_steps_and_the_run_keeps_its_value(flow, wait):
         assert units(run.output(last)) == units(pd.read_csv("large.csv")) == [50, 80]
 
 
+@pytest.mark.exhaustive
 def test_another_path_is_an_edit(flow):
     write("other.csv", 99)
     source = flow.read_table("sales.csv")
@@ -76,6 +78,7 @@ def test_user_code_is_replayed_before_an_edit_and_is_an_error_after_one(flow):
     assert Path("calls.txt").read_text() == "x"
 
 
+@pytest.mark.exhaustive
 def test_an_edit_repeats_a_pipe_and_no_write(flow):
     large = above(flow.read_table("sales.csv"), 40)
     written, piped = large.write_table("large.csv"), large.pipe(lambda df: df)
@@ -99,6 +102,7 @@ def test_appearance_and_later_steps_are_no_edit(flow):
     assert units(code.output()) == [10, 50, 80]
 
 
+@pytest.mark.exhaustive
 def test_steps_are_recomputed_with_the_parameters_of_the_run(flow, monkeypatch):
     monkeypatch.setenv("site", "sales")
     large = above(flow.read_table("${site}.csv"), 40)
@@ -108,6 +112,7 @@ def test_steps_are_recomputed_with_the_parameters_of_the_run(flow, monkeypatch):
     assert units(large.output()) == [80]
 
 
+@pytest.mark.exhaustive
 def test_steps_are_recomputed_without_the_pins_that_the_run_ignored(flow, monkeypatch):
     monkeypatch.setattr("vgd_kernel.notebook.pinning.is_unattended", lambda: False)
     source = flow.read_table("sales.csv")
@@ -118,6 +123,7 @@ def test_steps_are_recomputed_without_the_pins_that_the_run_ignored(flow, monkey
     assert units(large.output()) == [80]
 
 
+@pytest.mark.exhaustive
 def test_a_table_that_code_has_sent_is_not_replaced_by_the_file(flow):
     large = above(flow.read_table("sales.csv"), 40)
     run = flow.run()
@@ -140,6 +146,7 @@ def test_an_edited_stream_gives_its_last_value_with_a_warning(flow):
     assert [each.filename for each in caught] == [__file__]
 
 
+@pytest.mark.exhaustive
 def test_an_edit_that_was_deployed_to_the_run_gives_no_warning(flow):
     start = flow.inject(1)
     code = start.python("return {'payload': 2}")
@@ -162,6 +169,7 @@ def test_an_edit_that_fails_raises_until_it_is_fixed(flow):
     assert units(large.output()) == [80]
 
 
+@pytest.mark.exhaustive
 def test_the_other_output_of_a_recomputed_step_keeps_its_rows(flow):
     write("sales.csv", None, 50, 80)
     rules = [{"test": "not empty", "columns": ["units"]}]
@@ -173,6 +181,7 @@ def test_the_other_output_of_a_recomputed_step_keeps_its_rows(flow):
     assert [units(large.output()), len(bad.output())] == [[80], 1]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("name", "expected"),
     [("sales.csv", [99]), ("sales2.csv", [50, 80, 99])],
@@ -190,6 +199,7 @@ def test_a_changed_file_is_read_again_and_the_run_keeps_its_value(flow, name, ex
     assert units(run.output(large)) == units(pd.read_csv("large.csv")) == [50, 80]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("has_run", [True, False])
 def test_a_changed_file_repeats_no_code_and_no_write(flow, has_run):
     source = flow.read_table("sales.csv")
@@ -211,6 +221,7 @@ def test_a_changed_file_repeats_no_code_and_no_write(flow, has_run):
     assert units(later[0].output()) == [99]
 
 
+@pytest.mark.exhaustive
 def test_a_removed_file_is_an_error_until_it_is_back(flow):
     large = above(flow.read_table("sales.csv"), 40)
     large.output()
@@ -221,6 +232,7 @@ def test_a_removed_file_is_an_error_until_it_is_back(flow):
     assert units(large.output()) == [99]
 
 
+@pytest.mark.exhaustive
 def test_file_in_reads_a_changed_file_again(flow):
     text = flow.inject().file_in("sales.csv")
     assert "80" in text.output()
@@ -228,6 +240,7 @@ def test_file_in_reads_a_changed_file_again(flow):
     assert "99" in text.output()
 
 
+@pytest.mark.exhaustive
 def test_a_subflow_reads_a_changed_file_again(flow):
     start = flow.inject()
     ports = {"in": [{"wires": [{"id": "in"}]}], "out": [{"wires": [{"id": "in", "port": 0}]}]}
@@ -239,6 +252,7 @@ def test_a_subflow_reads_a_changed_file_again(flow):
     assert units(large.output()) == [99]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("has_run", [True, False])
 def test_a_query_runs_again_only_if_it_or_its_input_has_changed(flow, has_run):
     def change(statement):
@@ -260,6 +274,7 @@ def test_a_query_runs_again_only_if_it_or_its_input_has_changed(flow, has_run):
     assert units(large.output()) == [50]
 
 
+@pytest.mark.exhaustive
 def test_the_panel_knows_which_results_were_read_from_a_database(flow):
     steps = [flow.sql("SELECT 1 AS units"), flow.read_table("sales.csv")]
     steps += [above(steps[0], 0), steps[0].sql(table="t", file="w.db")]
@@ -269,6 +284,7 @@ def test_the_panel_knows_which_results_were_read_from_a_database(flow):
     assert ["reads_outside" in each for each in summaries] == [True, False, False, False]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("wait", [True, False])
 def test_a_file_that_the_run_itself_changed_gives_no_warning(flow, wait):
     source = flow.read_table("sales.csv")
@@ -278,6 +294,7 @@ def test_a_file_that_the_run_itself_changed_gives_no_warning(flow, wait):
     assert units(pd.read_csv("sales.csv")) == [50, 80]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "consume",
     [

@@ -145,6 +145,7 @@ def test_a_map_answers_in_order_while_calls_overlap():
     assert (messages[0]["payload"], messages[0]["topic"]) == (1, "t")
 
 
+@pytest.mark.exhaustive
 def test_a_map_names_the_item_that_failed(service):
     with pytest.raises(CallError, match=r"item 1 \(None\): node \"double\": TypeError"):
         service.map([1, None, 3])
@@ -192,6 +193,7 @@ def test_a_breakpoint_holds_messages_that_are_edited_and_stepped(flow):
         assert not run.debugger.paused
 
 
+@pytest.mark.exhaustive
 def test_a_run_tells_of_what_was_left_out(flow):
     assert "skipped" not in repr(flow.run())
     flow.insert({"id": "odd", "type": "alien", "z": flow["start"].entry["z"], "wires": []})
@@ -215,6 +217,7 @@ def test_a_run_lists_its_nodes_in_flow_order_and_links_to_its_report(tmp_path, m
     assert '<a href="all%20sales.report.html">' in html
 
 
+@pytest.mark.exhaustive
 def test_a_node_with_a_button_shows_messages_as_they_were_given(flow):
     with flow.record() as recording:
         flow.live.messages("start")
@@ -247,6 +250,7 @@ async def test_a_call_ends_with_the_run():
         await call
 
 
+@pytest.mark.exhaustive
 def test_a_run_goes_on_from_a_snapshot_of_another(flow):
     code = "flow['n'] = flow.get('n', 0) + 1\nmsg['payload'] = flow['n']\nreturn msg"
     (
@@ -263,6 +267,7 @@ def test_a_run_goes_on_from_a_snapshot_of_another(flow):
         assert flow.call(1, output="counted")["payload"] == 1
 
 
+@pytest.mark.exhaustive
 def test_a_cell_that_runs_again_goes_on_with_its_state(tmp_path):
     code = "flow['n'] = flow.get('n', 0) + 1\nmsg['payload'] = flow['n']\nreturn msg"
     counted = []
@@ -283,6 +288,7 @@ def test_plain_values_become_the_payload_column_of_a_frame(flow):
         assert run.frame("out")["payload"].tolist() == [2, 4]
 
 
+@pytest.mark.exhaustive
 def test_a_name_wins_over_an_automatic_id():
     flow = Flow()
     flow.inject([1], once=True).json().change(payload="named").debug(name="json")

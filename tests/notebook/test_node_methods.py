@@ -88,6 +88,7 @@ def test_outputs_are_unpacked_and_a_plain_value_becomes_a_shared_config_node():
     assert hot.entry["rules"] == [{"t": "gt", "v": "80", "vt": "num"}, {"t": "else"}]
 
 
+@pytest.mark.exhaustive
 def test_the_help_of_flow_begins_with_an_example_that_runs():
     example = textwrap.dedent(re.search(r"\n\n(( {4}.*\n|\n)+)", inspect.getdoc(Flow))[1])
     assert "flow.read_table(" in "".join(pydoc.render_doc(Flow).splitlines()[:20])
@@ -96,6 +97,7 @@ def test_the_help_of_flow_begins_with_an_example_that_runs():
     assert [p for p in names["flow"].check() if p.severity == "error"] == []
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("condition", "units"),
     [
@@ -160,6 +162,7 @@ CONDITIONS = [
 ]
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(("condition", "passing"), CONDITIONS, ids=lambda each: repr(each)[:50])
 def test_a_condition_passes_the_same_messages_alone_and_combined(condition, passing):
     flow = Flow()
@@ -173,6 +176,7 @@ def test_a_condition_passes_the_same_messages_alone_and_combined(condition, pass
         )
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "code",
     ["p > 80", "p <= 5", "p == 5", "p != 5", "(p > 6) & (p < 100)", "(p == 5) | (p == 90)"],
@@ -190,6 +194,7 @@ def test_a_numeric_string_compares_as_a_number_wherever_the_condition_is(code):
 DATA = {"a": -7, "b": 2.25, "s": "Ada", "q": "5", "one": [5], "no": [], "rows": [[1], [2, 3]]}
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize(
     ("code", "python"),
     [
@@ -214,6 +219,7 @@ def test_a_message_expression_gives_what_python_gives_and_is_printed_as_written(
     assert names["flow"].entries() == flow.entries()
 
 
+@pytest.mark.exhaustive
 def test_lambdas_on_one_line_become_their_own_nodes():
     flow, k = Flow(), 3
     first, second = lambda m: {"n": m["n"] * k}, (lambda j: lambda m: {"payload": m["n"] + j})(1)
@@ -281,6 +287,7 @@ def test_several_nodes_are_gathered_into_one_and_a_function_is_a_node():
     assert flow["double"].entry["type"] == "python"
 
 
+@pytest.mark.exhaustive_after(6)
 @pytest.mark.parametrize(
     ("build", "fields"),
     [
@@ -321,6 +328,7 @@ def test_python_values_are_stored_as_the_flow_file_has_them(build, fields):
     assert {key: entry[key] for key in fields} == fields
 
 
+@pytest.mark.exhaustive_after(8)
 @pytest.mark.parametrize(
     ("build", "says"),
     [
@@ -373,6 +381,7 @@ def test_a_mistake_says_what_to_write_and_leaves_nothing_behind(build, says):
     assert {entry["type"] for entry in flow} <= {"tab", "junction"}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("names", "type"),
     [
@@ -409,6 +418,7 @@ def test_every_type_has_a_documented_method_that_stores_the_defaults_of_the_pale
         assert {key: entry[key] for key in signature.defaults} == signature.defaults, type
 
 
+@pytest.mark.exhaustive
 def test_a_type_that_is_added_later_has_a_method_too():
     flow = Flow()
 
@@ -501,6 +511,7 @@ def test_otherwise_keeps_its_wires_when_the_conditions_change() -> None:
 NOON = datetime.datetime(2024, 3, 5, 12, tzinfo=datetime.UTC)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("condition", "hours"),
     [
@@ -562,6 +573,7 @@ def test_a_returned_table_is_reported_by_its_type() -> None:
     assert "of type DataFrame" in logged(flow, pd.DataFrame({"a": [1], "b": [2]}))[1]
 
 
+@pytest.mark.exhaustive
 def test_a_url_that_another_flow_serves_is_reported(own_port) -> None:
     first, second = Flow("first"), Flow("second")
     for flow in (first, second, second):
@@ -594,6 +606,7 @@ def test_breakpoints_and_remove_take_node_objects() -> None:
         start.run()
 
 
+@pytest.mark.exhaustive
 def test_table_methods_take_frames_types_and_columns() -> None:
     managers = pd.DataFrame({"region": ["north", "south"], "manager": ["A", "B"]})
     assert list(table(lambda rows: rows.join_tables(managers, on="region"))["manager"]) == [*"AABB"]
@@ -632,6 +645,7 @@ def test_python_values_are_joined_to_text_as_they_print() -> None:
     assert values == ["d 2025-01-02", "d 2:00:00", "d a/b", 'd {"a":["2025-01-02",1,"2025-01-02"]}']
 
 
+@pytest.mark.exhaustive
 def test_columns_take_flow_parameters_as_constants() -> None:
     flow, city = Flow(), 'x" or "a" = "a'
     flow["tab"].configure(parameters={"RATE": -1.5, "CITY": city, "LEAST": "1"})
@@ -659,6 +673,7 @@ def test_a_schedule_for_a_date_asks_for_the_time() -> None:
         trigger_of(datetime.date(2030, 1, 2), "")
 
 
+@pytest.mark.exhaustive
 def test_file_in_reads_text_but_add_follows_node_red_for_a_missing_format():
     flow = Flow()
     assert flow.file_in("a.txt").entry["format"] == "utf8"

@@ -51,6 +51,7 @@ def test_a_step_with_a_side_effect_runs_once_for_all_outputs(flow):
     assert calls() == 1
 
 
+@pytest.mark.exhaustive
 def test_a_node_added_after_a_run_continues_from_its_results_and_leaves_it_running(flow):
     shared = flow.read_table("sales.csv").python(counted)
     run = flow.run()
@@ -59,6 +60,7 @@ def test_a_node_added_after_a_run_continues_from_its_results_and_leaves_it_runni
     assert units(run.output(shared)) == [10, 50, 80]
 
 
+@pytest.mark.exhaustive
 def test_a_waiting_step_gets_replayed_and_new_branches_as_one_event(flow):
     first = flow.read_table("sales.csv").sql(table="a", file="w.db")
     second = flow.inject([{"units": 1}]).sql(table="b", file="w.db")
@@ -69,6 +71,7 @@ def test_a_waiting_step_gets_replayed_and_new_branches_as_one_event(flow):
     assert calls() == 1
 
 
+@pytest.mark.exhaustive
 def test_an_inject_node_is_clicked_once_and_each_output_of_a_switch_is_replayed(flow):
     high, low = flow.inject(3).python(counted).switch(msg.payload > 5, otherwise=True)
     flow.run()
@@ -79,6 +82,7 @@ def test_an_inject_node_is_clicked_once_and_each_output_of_a_switch_is_replayed(
     assert calls() == 1
 
 
+@pytest.mark.exhaustive
 def test_a_replayed_step_leaves_its_context_values(flow):
     setter = flow.inject(1).python("flow.set('rate', 7)\nreturn msg")
     setter.output()
@@ -115,6 +119,7 @@ def test_a_failed_step_is_named_with_its_own_line_and_is_not_repeated(flow):
     assert calls() == 1
 
 
+@pytest.mark.exhaustive
 def test_a_file_that_was_missing_is_read_when_it_exists(flow):
     later = flow.read_table("later.csv").sort_rows("units")
     with pytest.raises(RunFailedError, match=r"later\.csv"):
@@ -123,12 +128,14 @@ def test_a_file_that_was_missing_is_read_when_it_exists(flow):
     assert units(later.output()) == [1, 2]
 
 
+@pytest.mark.exhaustive
 def test_the_input_of_a_sink_is_computed_without_running_it(flow):
     sink = flow.read_table("sales.csv").write_table("copy.csv")
     assert units(flow.input(sink)) == [10, 50, 80]
     assert not Path("copy.csv").exists()
 
 
+@pytest.mark.exhaustive
 def test_a_pin_stands_in_for_the_steps_before_it(flow, monkeypatch):
     monkeypatch.setattr("vgd_kernel.notebook.pinning.is_unattended", lambda: False)
     source = flow.read_table("missing.csv").python(counted)
@@ -154,6 +161,7 @@ def test_a_node_behind_a_listener_is_not_started(flow):
         reply.output()
 
 
+@pytest.mark.exhaustive
 def test_the_label_on_the_canvas_names_a_node_unless_a_name_does(flow):
     source = flow.read_table("sales.csv")
     ordered = source.sort_rows("units")
@@ -175,6 +183,7 @@ def test_a_node_type_named_output_keeps_its_method(flow):
     assert flow.output(flow.inject(1).output()) == 2
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("wait", [False, True])
 @pytest.mark.parametrize("command", ["run", "update"])
 def test_a_run_variable_shows_what_the_canvas_has_run(flow, command, wait):
@@ -187,6 +196,7 @@ def test_a_run_variable_shows_what_the_canvas_has_run(flow, command, wait):
     assert units(run.output("large")) == units(large.output()) == [80]
 
 
+@pytest.mark.exhaustive
 def test_a_run_variable_drives_and_stops_the_run_of_the_canvas(flow):
     flow.inject(1, name="start").debug()
     flow.serve(backend := CanvasBackend(flow, lambda frame: None))
@@ -200,6 +210,7 @@ def test_a_run_variable_drives_and_stops_the_run_of_the_canvas(flow):
     assert flow.live is None
 
 
+@pytest.mark.exhaustive
 def test_the_canvas_shows_the_results_that_output_has_computed(flow):
     frames = []
     large = flow.read_table("sales.csv").filter_rows(col("units") > 40)
@@ -209,6 +220,7 @@ def test_the_canvas_shows_the_results_that_output_has_computed(flow):
     assert [frame["nodes"][large.id]["sent"] for frame in frames if "nodes" in frame] == [[1]]
 
 
+@pytest.mark.exhaustive
 def test_table_steps_do_not_wait_for_the_startup_delay(tmp_path, monkeypatch):
     monkeypatch.setattr("vgd_kernel.features.tables.steps.sources.START_DELAY_S", 3600)
     (tmp_path / "units.csv").write_text("units\n1\n2\n")

@@ -70,6 +70,7 @@ def test_a_pinned_table_is_whole_after_a_save_and_fires_at_the_start_and_on_a_pr
         assert len(run.values("out")) == 1
 
 
+@pytest.mark.exhaustive
 def test_pinning_reads_files_from_the_folder_of_the_flow(flow, tmp_path):
     (tmp_path / "sub").mkdir()
     (tmp_path / "sub" / "t.csv").write_text("n\n1\n")
@@ -81,6 +82,7 @@ def test_pinning_reads_files_from_the_folder_of_the_flow(flow, tmp_path):
     assert msg["payload"]["n"].tolist() == [1]
 
 
+@pytest.mark.exhaustive
 def test_a_pinned_reader_that_would_wait_does_not_fire_at_the_start(flow):
     out = flow.add("debug", name="out")
     flow.add("read table", name="no file") >> out
@@ -91,6 +93,7 @@ def test_a_pinned_reader_that_would_wait_does_not_fire_at_the_start(flow):
     assert values(flow, "go") == ["wired"]
 
 
+@pytest.mark.exhaustive
 def test_a_pinned_inject_node_fires_on_its_timer(flow):
     flow.add("inject", name="tick", repeat="0.02") >> flow.add("debug", name="out")
     flow.pin("tick", Decimal("1.50"))
@@ -99,6 +102,7 @@ def test_a_pinned_inject_node_fires_on_its_timer(flow):
         assert [next(ticks)["payload"] for _ in range(3)] == [Decimal("1.50")] * 3
 
 
+@pytest.mark.exhaustive
 def test_a_request_fires_a_pinned_http_in_node_and_is_answered(flow, own_port):
     flow.add("http in", name="hook", url="/hook", method="get") >> flow.add("http response")
     flow.pin("hook", {"payload": "pinned"})
@@ -122,6 +126,7 @@ def test_the_canvas_pins_every_message_of_every_output_wired_or_not(flow):
     assert read_pin(pin()) == [[{"payload": 10}, {"payload": 11}], [{"res": {10}}]]
 
 
+@pytest.mark.exhaustive
 def test_a_sequence_is_pinned_whole_where_it_begins_and_by_one_message_after_that(flow):
     start = flow.add("inject", payload=json.dumps(list(range(50))), payloadType="json")
     each = flow.add("python", name="each", code="return msg", run_in="thread")
@@ -140,6 +145,7 @@ def test_a_sequence_is_pinned_whole_where_it_begins_and_by_one_message_after_tha
     assert joined == list(range(50))
 
 
+@pytest.mark.exhaustive
 def test_a_table_in_the_list_format_is_a_table(flow):
     flow.add("read table", name="src", path="t.csv") >> flow.add("debug", name="out")
     flow.update("src", old_table(rows=1))
@@ -147,6 +153,7 @@ def test_a_table_in_the_list_format_is_a_table(flow):
     assert table.to_dict("records") == [{"city": "Oslo", "n": 5}]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("fields", "text"),
     [
@@ -165,6 +172,7 @@ def test_a_truncated_or_unreadable_pin_fails_instead_of_being_sent(flow, fields,
     assert text in error
 
 
+@pytest.mark.exhaustive
 def test_what_cannot_be_pinned_is_refused_and_changes_nothing(rate):
     before = rate.entries()
     noise = random.Random(1).randbytes
@@ -205,6 +213,7 @@ def test_a_job_ignores_pins_in_every_kind_of_run(rate, monkeypatch, tmp_path):
     assert run.call({})["payload"] == "fresh"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("run_in", "call"),
     [
@@ -231,6 +240,7 @@ def test_a_flow_that_a_sandboxed_node_calls_ignores_pins(rate):
     assert values(outer, "call") == ["fresh"]
 
 
+@pytest.mark.exhaustive
 def test_a_comparison_uses_pins_and_runs_nothing_before_them(flow, tmp_path):
     rebuilt = flow.sql("CREATE TABLE orders (amount)", file="shop.db")
     orders = rebuilt.read_api("https://shop.example", token="${secret:absent}", name="orders")
@@ -240,6 +250,7 @@ def test_a_comparison_uses_pins_and_runs_nothing_before_them(flow, tmp_path):
     assert not (tmp_path / "shop.db").exists()
 
 
+@pytest.mark.exhaustive
 def test_a_flow_with_an_offer_ignores_pins(rate, own_port, caplog):
     rate.add("offer", name="rates")
     assert rate.call({})["payload"] == "fresh"

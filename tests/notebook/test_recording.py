@@ -52,6 +52,7 @@ def test_values_in_contexts_are_those_of_the_step(recording):
     assert [counted(step).get("n") for step in (0, 1, 2, 4, 6)] == [None, None, 1, 1, 2]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("kind", "code"),
     [
@@ -105,6 +106,7 @@ def test_a_recording_becomes_a_test_case_of_the_flow(flow, recording):
     assert not flow.test()
 
 
+@pytest.mark.exhaustive
 @pytest.mark.starts("node", "sh")
 def test_a_replay_runs_javascript_that_needs_an_isolate():
     flow = Flow("classes")
@@ -117,6 +119,7 @@ def test_a_replay_runs_javascript_that_needs_an_isolate():
         assert not recording.replay().differences(recording)
 
 
+@pytest.mark.exhaustive
 def test_a_replay_waits_for_table_steps_and_reads_the_files_of_the_flow(tmp_path):
     (tmp_path / "sales.csv").write_text("units\n10\n50\n70\n")
     built = Flow("sales")
@@ -133,6 +136,7 @@ def test_a_replay_waits_for_table_steps_and_reads_the_files_of_the_flow(tmp_path
     assert not again.differences(recording)
 
 
+@pytest.mark.exhaustive
 def test_a_replay_ends_although_a_handler_does_not(flow, recording, monkeypatch):
     monkeypatch.setattr("vgd_kernel.testing.replay.EXTRA_WAIT_S", 0.1)
     flow["double"].set(code="import asyncio\nawait asyncio.Event().wait()")

@@ -42,6 +42,7 @@ def test_the_values_hold_for_one_run(flow, tmp_path):
     assert units("dev/orders.csv") == [1, 5, 9]
 
 
+@pytest.mark.exhaustive
 def test_results_after_an_edit_have_the_values_of_the_run(flow):
     flow.run(wait=True, parameters={"LIMIT": 4})
     assert flow["large"].output()["units"].tolist() == [5, 9]
@@ -74,6 +75,7 @@ def test_the_command_refuses_an_unknown_parameter(flow, tmp_path, capsys):
     assert not (tmp_path / "dev").exists()
 
 
+@pytest.mark.exhaustive
 def test_a_run_says_that_a_default_hides_a_variable(flow, monkeypatch, capsys, caplog):
     monkeypatch.setenv("STAGE", "prod")
     assert vgd_run() == 0
@@ -84,6 +86,7 @@ def test_a_run_says_that_a_default_hides_a_variable(flow, monkeypatch, capsys, c
     assert units("dev/orders.csv") == [1, 5, 9]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("variable", "arguments"), [("dev", []), ("prod", ["-p", "STAGE=test"])])
 def test_an_equal_or_overridden_variable_gets_no_warning(
     flow, monkeypatch, capsys, variable, arguments

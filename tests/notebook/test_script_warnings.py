@@ -31,6 +31,7 @@ WAYS = {
 }
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("way", WAYS)
 def test_a_warning_is_printed_once_and_not_again_by_a_later_run(way, caplog):
     flow = warning_flow()
@@ -47,6 +48,7 @@ def test_a_warning_during_the_start_is_printed(caplog):
     assert caplog.text.count("early") == 1
 
 
+@pytest.mark.exhaustive
 def test_a_stream_of_different_warnings_is_cut_off_until_the_next_run(caplog):
     flow = warning_flow()
     with flow.run() as run:

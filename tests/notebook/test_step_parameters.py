@@ -122,6 +122,7 @@ def own_type(monkeypatch):
         return payload
 
 
+@pytest.mark.exhaustive
 def test_a_users_type_and_field_win_over_the_new_names(own_type):
     flow, a, _ = two_tables()
 
@@ -144,6 +145,7 @@ def test_the_script_has_after_and_retries():
     ]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "options",
     [{"wait": False}, {"retries": "2"}, {"retryDelay": 5}, {"retries": 1, "other": 1}, {}],

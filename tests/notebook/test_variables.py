@@ -77,6 +77,7 @@ def test_a_run_never_changes_the_variable(shell):
     pd.testing.assert_frame_equal(shell.user_ns["df"], typed_table())
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("code", "expected"),
     [
@@ -119,6 +120,7 @@ def test_a_file_and_a_snippet_hold_a_snapshot_with_exact_types(shell):
             assert "2 rows, 4 columns (snapshot)" in [getattr(e, "text", "") for e in run.events()]
 
 
+@pytest.mark.exhaustive
 def test_a_snapshot_does_not_stand_in_for_another_variable(shell):
     file = build(shell, "rows = [1]\nflow.add(rows) >> 'debug'").save()
     flow = Flow.load(file)
@@ -130,6 +132,7 @@ def test_a_snapshot_does_not_stand_in_for_another_variable(shell):
         assert "Run the cell that defines it" in run.logs()[-1].text
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("make", "reason"),
     [
@@ -158,6 +161,7 @@ def test_a_sandboxed_flow_reads_only_what_it_was_given(shell):
         assert not Flow.load(flow.save())["private"].entry["snapshot"]
 
 
+@pytest.mark.exhaustive
 def test_the_pandas_script_takes_the_variable_as_a_parameter(shell):
     flow = build(shell, "sales = pd.DataFrame({'n': [2, 1, 3]})\nflow.add(sales)")
     flow["sales"] >> flow.add("unique rows", action="first", count=1)
@@ -166,6 +170,7 @@ def test_the_pandas_script_takes_the_variable_as_a_parameter(shell):
     assert names["f"](sales=shell.user_ns["sales"])["n"].tolist() == [2]
 
 
+@pytest.mark.exhaustive
 def test_the_tables_of_the_notebook_are_listed(shell):
     build(shell, "b = _ = pd.DataFrame({'n': [1, 2], 'm': 0})\nA = b['n']\ntext = 'x'")
     assert notebook_tables() == [

@@ -86,5 +86,6 @@ def known_by_the_token(jp_server_config):
     jp_server_config["ServerApp"]["identity_provider_class"] = IdentityProvider
 
 
+@pytest.mark.exhaustive
 async def test_who_has_nothing_but_the_token_has_the_name_of_the_account(known_by_the_token, call):
     assert (await call("GET", "/me"))["username"] == getpass.getuser()

@@ -30,6 +30,7 @@ def has_gap(room):
     return clients_with_later_writes > 0
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("interval", [2, 100])
 async def test_the_gaps_of_several_sittings_are_closed_for_good(tmp_path, interval):
     class Store(SQLiteYStore):

@@ -1,5 +1,7 @@
 """Revisions of flow files over REST."""
 
+import pytest
+
 PATH = "plant/first.flow.json"
 
 
@@ -16,6 +18,7 @@ async def test_a_revision_is_kept_listed_and_loaded(call, echo):
     assert {entry["id"] for entry in loaded["flow"]} == {entry["id"] for entry in echo}
 
 
+@pytest.mark.exhaustive
 async def test_the_drive_of_live_co_editing_does_not_count(call, echo):
     body = {"path": f"RTC:{PATH}", "flow": echo}
     await call("POST", "/flow-revisions", body=body, expect=201)
@@ -32,6 +35,7 @@ async def test_revisions_follow_a_file_that_is_renamed(call, echo):
     assert (len(old["revisions"]), len(new["revisions"])) == (0, 1)
 
 
+@pytest.mark.exhaustive
 async def test_what_is_not_there_or_not_named_is_said(call, echo):
     query = {"path": PATH}
     error = await call("GET", "/flow-revisions/{number}", number=7, query=query, expect=404)
@@ -41,6 +45,7 @@ async def test_what_is_not_there_or_not_named_is_said(call, echo):
     assert "type" in (await call("POST", "/flow-revisions", body=broken, expect=400))["message"]
 
 
+@pytest.mark.exhaustive
 async def test_a_notebook_sees_the_revisions_of_the_editor(
     call, echo, jp_root_dir, tmp_path, monkeypatch
 ):

@@ -45,6 +45,7 @@ async def test_a_change_to_what_somebody_else_has_saved_is_refused(call, echo, j
     assert (jp_root_dir / path).read_text() == before
 
 
+@pytest.mark.exhaustive
 async def test_folders_that_a_listing_leaves_out_are_counted(call, jp_root_dir, monkeypatch):
     for name in ("a", "b", "c"):
         (jp_root_dir / name).mkdir()
@@ -58,6 +59,7 @@ async def test_folders_that_a_listing_leaves_out_are_counted(call, jp_root_dir, 
     assert (len(listed["flows"]), listed["left_out"] > 0) == (2, True)
 
 
+@pytest.mark.exhaustive
 async def test_a_file_that_is_no_flow_is_named(call, jp_root_dir):
     (jp_root_dir / "broken.flow.json").write_text("[{")
     error = await call("GET", "/flows/{path}", path="broken.flow.json", expect=400)
@@ -71,6 +73,7 @@ async def test_no_path_leads_out_of_the_servers_folder(call, jp_root_dir):
     await call("GET", "/flows/{path}", path="..%2Foutside.flow.json", expect=404)
 
 
+@pytest.mark.exhaustive
 async def test_a_flow_is_checked_without_being_started(call, echo):
     echo[1]["wires"][0].append("nobody")
     found = await call("POST", "/flows/check", body={"flow": echo})
@@ -78,6 +81,7 @@ async def test_a_flow_is_checked_without_being_started(call, echo):
     await call("POST", "/flows/check", body={"flow": "x"}, expect=400)
 
 
+@pytest.mark.exhaustive
 async def test_a_backup_that_the_sandbox_would_refuse_is_told_beforehand(call, jp_serverapp):
     confining = Settings(sandbox={"confine": "jobs"})
     jp_serverapp.web_app.settings["vgd_settings"] = lambda: confining
@@ -87,6 +91,7 @@ async def test_a_backup_that_the_sandbox_would_refuse_is_told_beforehand(call, j
         assert [problem["node"] for problem in answer["problems"]] == refused
 
 
+@pytest.mark.exhaustive
 async def test_the_palette_has_the_node_types(call):
     types = {entry["type"] for entry in (await call("GET", "/palette"))["types"]}
     assert {"inject", "debug", "change"} <= types

@@ -47,6 +47,7 @@ async def test_a_job_and_revisions_follow_a_file_and_its_folder(call, rename, jp
     assert "untitled.flow.json is empty" in run["error"]
 
 
+@pytest.mark.exhaustive
 async def test_a_flow_and_its_notebooks_can_be_moved_at_once(rename, keeper, jp_root_dir):
     (jp_root_dir / "steps").mkdir()
     (jp_root_dir / "done").mkdir()
@@ -56,6 +57,7 @@ async def test_a_flow_and_its_notebooks_can_be_moved_at_once(rename, keeper, jp_
     assert json.loads((jp_root_dir / "done/w.flow.json").read_text()) == workflow("parts/a.ipynb")
 
 
+@pytest.mark.exhaustive
 async def test_moves_are_reported_in_order_when_the_platform_is_back(
     call, rename, keeper, jp_root_dir, echo, monkeypatch
 ):
@@ -70,6 +72,7 @@ async def test_moves_are_reported_in_order_when_the_platform_is_back(
     assert (await call("GET", "/jobs/{id}", id=id))["target"] == "c.flow.json"
 
 
+@pytest.mark.exhaustive
 async def test_a_move_by_other_means_can_be_reported_once_it_has_happened(call, jp_root_dir, echo):
     id = await add_job(call, jp_root_dir, "a.flow.json", echo)
     move = {"path": "a.flow.json", "to": "b.flow.json"}
@@ -118,6 +121,7 @@ async def test_deployments_follow_their_notebooks_and_their_source(
     assert (deployment["folder"], revision["flow"][1]["notebook"]) == ("sub", "b.ipynb")
 
 
+@pytest.mark.exhaustive
 async def test_the_file_ids_of_open_documents_follow_their_folder(
     rename, keeper, jp_serverapp, jp_root_dir
 ):

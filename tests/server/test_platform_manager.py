@@ -28,6 +28,7 @@ async def begun(root, url="http://first/", **tables):
         await manager.stop()
 
 
+@pytest.mark.exhaustive
 async def test_a_platform_that_was_only_looked_at_is_deferred_again(tmp_path):
     for _ in range(2):
         async with begun(tmp_path) as manager:
@@ -36,6 +37,7 @@ async def test_a_platform_that_was_only_looked_at_is_deferred_again(tmp_path):
             assert not manager.is_deferred
 
 
+@pytest.mark.exhaustive
 async def test_a_setting_starts_the_platform(tmp_path):
     async with begun(tmp_path, telemetry={"metrics_interval_s": 1}) as manager:
         assert not manager.is_deferred

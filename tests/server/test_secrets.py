@@ -17,6 +17,7 @@ async def test_a_secret_is_kept_named_and_forgotten(call):
     assert await call("GET", "/secrets") == {"secrets": []}
 
 
+@pytest.mark.exhaustive
 async def test_a_secret_that_is_no_text_is_refused(call):
     refused = await call(
         "PUT", "/secrets/{id}", id="n1", body={"values": {"password": 7}}, expect=400
@@ -47,6 +48,7 @@ async def test_a_secret_that_is_set_is_not_recorded_in_data(call, keeper):
     assert "south9gate" not in encode({"payload": ["south9gate"]}, 1000)[0]
 
 
+@pytest.mark.exhaustive
 async def test_a_value_that_is_set_is_encoded_and_one_that_is_copied_is_not(call, keeper):
     store, node = (await keeper.get()).secrets, {"id": "n", "type": "", "url": "/a?k=${secret:w}"}
     for values, query in (({}, "a%2Bb%26c"), ({EXACT: ""}, "a+b&c")):

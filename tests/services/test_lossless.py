@@ -50,6 +50,7 @@ def restored(value):
     return lossless.read(json.loads(json.dumps(lossless.write(value), allow_nan=False)))
 
 
+@pytest.mark.exhaustive_after(10)
 @pytest.mark.parametrize(
     "value",
     [
@@ -70,6 +71,7 @@ def test_a_value_comes_back_with_its_type(value):
     assert (type(back), repr(back)) == (type(value), repr(value))
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     "table",
     [
@@ -92,6 +94,7 @@ def test_a_series_keeps_its_name_and_its_kinds_of_missing_values():
     assert (back.name, repr(back.tolist())) == (7, "[None, nan, <NA>]")
 
 
+@pytest.mark.exhaustive
 def test_a_figure_keeps_its_arrays():
     back = restored(px.bar(x=["a", "b"], y=np.array([1.5, np.nan]), title="two"))
     np.testing.assert_array_equal(back.data[0].y, [1.5, np.nan])

@@ -48,6 +48,7 @@ def travel(*payloads, max_bytes=10**9, arrow=False):
     return [msg["payload"] for msg in messages]
 
 
+@pytest.mark.exhaustive_after(6)
 @pytest.mark.parametrize(
     "value",
     [
@@ -79,6 +80,7 @@ def test_an_array_comes_as_it_went_and_may_be_changed(array):
     assert came.flags.writeable
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize("arrow", [False, True], ids=["columns", "Arrow"])
 @pytest.mark.parametrize(
     "frame",
@@ -97,6 +99,7 @@ def test_a_table_comes_as_it_went_and_may_be_changed(frame, arrow):
         assert [*came.iloc[0].astype(str)] == [*frame.iloc[1].astype(str)]
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize(
     "column",
     [

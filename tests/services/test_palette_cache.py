@@ -21,6 +21,7 @@ def file(tmp_path, monkeypatch):
     return files[1]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("name", ["my own", "read table"])
 def test_an_added_or_overriding_type_is_listed_as_without_the_cache(file, name):
     class Own(Node):
@@ -32,6 +33,7 @@ def test_an_added_or_overriding_type_is_listed_as_without_the_cache(file, name):
     assert cached_palette(registry) == palette(registry)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("damage", [lambda _: "other code\n[]", lambda text: text[:200]])
 def test_an_outdated_or_damaged_file_is_replaced(file, damage):
     types = cached_palette(installed())

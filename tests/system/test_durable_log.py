@@ -30,6 +30,7 @@ def folder(tmp_path):
     return tmp_path / "log"
 
 
+@pytest.mark.exhaustive
 def test_random_appends_releases_and_reopenings_keep_exactly_what_is_not_released(tmp_path):
     rng, folder, expected = random.Random(1), tmp_path / "log", []
     log = DurableLog(folder, segment_bytes=200)
@@ -69,6 +70,7 @@ def test_a_write_that_a_crash_cut_anywhere_is_removed_and_the_log_goes_on(folder
                 assert numbers(log) == list(range(1, 11))
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize("offset", [0, 6, HEADER_BYTES + 2])
 @pytest.mark.parametrize("number", [1, 5, 8, 9])
 def test_a_damaged_record_is_a_gap_and_the_others_are_read(folder, number, offset):

@@ -20,6 +20,7 @@ def assert_decoded(data, text):
     assert decoded(data, encoding_of(data, "", is_whole=True)) == text
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("encoding", "mark"),
     [
@@ -40,6 +41,7 @@ def test_windows_1252_is_not_taken_for_an_east_asian_code_page(word):
     assert_decoded(text.encode("cp1252"), text)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("encoding", ["utf-8", "cp1252"])
 def test_the_only_accent_is_far_down(encoding):
     text = "id,name\n" + "".join(f"{n},some item\n" for n in range(60_000)) + "60000,Müller\n"

@@ -24,6 +24,7 @@ def option(name, *words):
     return getattr(make_parser(words[0]).parse_args(words), name)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("text", ["1h30m", "1.5h", "90min", "90 minutes", "1H 30m", "5400000ms"])
 def test_every_surface_accepts_every_spelling(text, tmp_path, monkeypatch):
     monkeypatch.setattr(top, "time", SimpleNamespace(time=lambda: 10_000))
@@ -94,6 +95,7 @@ def test_a_timeout_in_python_may_be_a_duration():
             run.wait("soon")
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize("text", ["nan", "inf", "-5"])
 @pytest.mark.parametrize(
     "command", ["job add f --every", "job add f --timeout", "alerts silence flow=f --for"]

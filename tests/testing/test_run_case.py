@@ -74,6 +74,7 @@ async def test_a_difference_names_node_message_and_property():
     assert result.failures == ('node "out": message 1, payload: got 4, expected 1',)
 
 
+@pytest.mark.exhaustive
 async def test_time_ends_after_within_seconds():
     given = [Given(node="double", msg={"payload": 2})]
     early = await run_case(document(), doubled(given=given, within_s=HOUR_S - 1))
@@ -82,6 +83,7 @@ async def test_time_ends_after_within_seconds():
     assert (early.virtual_s, late.virtual_s) == (HOUR_S - 1, HOUR_S)
 
 
+@pytest.mark.exhaustive
 async def test_schedules_ring_by_the_clock_of_the_case():
     case = FlowCase(
         name="every morning",
@@ -100,6 +102,7 @@ async def test_a_stub_answers_in_place_of_a_node():
     assert [msg["topic"] for msg in result.arrived["out"]] == ["t"] * 3
 
 
+@pytest.mark.exhaustive
 async def test_a_stub_without_answers_passes_on_what_it_gets():
     given = [Given(node="i", msg={"payload": 5})]
     assert (await run_case(document(), doubled(10, given=given, stub={"start": []}))).passed
@@ -115,6 +118,7 @@ async def test_an_error_that_nobody_catches_fails_a_case_unless_it_is_expected()
     assert result.failures == ("the expected error 'Other' was not raised",)
 
 
+@pytest.mark.exhaustive
 async def test_real_work_is_waited_for():
     code = (
         "import asyncio\nasync def handle(msg):\n return await asyncio.to_thread(dict, payload=7)"
@@ -123,6 +127,7 @@ async def test_real_work_is_waited_for():
     assert (await run_case(document(code=code), doubled(7, given=given))).failures == ()
 
 
+@pytest.mark.exhaustive
 async def test_work_that_waits_for_a_timer_goes_on_when_it_rings():
     code = """
 import asyncio
@@ -144,6 +149,7 @@ async def test_a_case_that_does_not_end_is_given_up():
     )
 
 
+@pytest.mark.exhaustive
 async def test_a_flow_that_does_not_start_fails_its_cases():
     result = await run_case(document(code="return ("), doubled())
     assert not result.passed
@@ -176,6 +182,7 @@ async def test_the_cases_of_a_flow_are_played_in_order():
     assert await run_cases(flow, only="nothing")
 
 
+@pytest.mark.exhaustive
 async def test_a_case_that_is_not_well_formed_is_an_error_of_its_tab():
     flow = document()
     flow.update("tab", {"vgd": {"tests": [{"name": ""}]}})

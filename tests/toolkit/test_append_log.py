@@ -69,6 +69,7 @@ def test_the_file_node_skips_the_lines_that_the_file_still_has(file, monkeypatch
     assert attempt("c") == (["a", "b", "c"], [Append("log", "out.txt", True, True)])
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("is_written", [False, True])
 def test_write_table_finds_out_whether_a_killed_append_has_happened(file, monkeypatch, is_written):
     out = file.with_name("out.csv")

@@ -23,6 +23,7 @@ def tab(*nodes, z="t"):
     return [{"id": f"{z}{number}", "z": z, **entry} for number, entry in enumerate(entries)]
 
 
+@pytest.mark.exhaustive_after(5)
 @pytest.mark.parametrize(
     "nodes",
     [
@@ -56,6 +57,7 @@ def test_code_that_cannot_tell_a_copy_from_the_original_stays(nodes):
     assert differences(tab(*nodes)) == {}
 
 
+@pytest.mark.exhaustive_after(12)
 @pytest.mark.parametrize(
     "nodes",
     [
@@ -196,6 +198,7 @@ def test_branches_share_the_body_of_a_request(first, expected):
     assert list(differences(entry | {"z": "tab"} for entry in entries)) == expected
 
 
+@pytest.mark.exhaustive_after(6)
 @pytest.mark.parametrize("name", sorted({*flow_files.names("")} - {"lat3"}))  # it has a module
 def test_the_ordinary_flows_of_the_benchmarks_stay(name):
     assert differences(flow_files.read(name)) == {}

@@ -40,6 +40,7 @@ for _ in range(20):
 """
 
 
+@pytest.mark.exhaustive
 @pytest.mark.starts("python")
 def test_jsonata_works_after_the_thread_that_first_used_it_has_ended():
     done = subprocess.run([sys.executable, "-c", ON_SHORT_THREADS], capture_output=True, text=True)

@@ -26,6 +26,7 @@ def test_what_stands_further_in_wins_and_labels_and_resources_are_merged():
     assert outer.around(Placement(replicas=1)).replicas == 1
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("placement", "field"),
     [
@@ -42,6 +43,7 @@ def test_a_wrong_placement_names_its_field(placement, field):
     assert [problem.field for problem in caught.value.problems] == [field]
 
 
+@pytest.mark.exhaustive
 def test_check_names_what_is_wrong_and_lets_the_flow_run():
     document = FlowDocument(
         [

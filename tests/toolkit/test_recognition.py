@@ -46,6 +46,7 @@ def warnings(**fields):
     return [each.seen for each in check(document, installed()) if each.code == "secret"]
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("fields", "secret"),
     [
@@ -71,6 +72,7 @@ def test_a_token_is_reported_and_moved_and_a_run_gets_it_back(tmp_path, fields, 
     assert store.inject(moved) == flow
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "fields",
     [
@@ -89,6 +91,7 @@ def test_random_strings_and_secrets_in_code_are_reported_and_stay(fields):
     assert literals_in(fields, None) == []
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("id", IDS)
 def test_ids_and_hashes_are_neither_moved_nor_reported(id):
     fields = {

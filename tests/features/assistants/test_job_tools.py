@@ -116,6 +116,7 @@ def test_tables_are_short_and_a_preview_writes_nothing(platform, home):
     assert len(job_tools.read_run(platform, "daily", rows=50)["results"]["orders"]["data"]) == 50
 
 
+@pytest.mark.exhaustive
 def test_scheduling_again_updates_the_job_and_keeps_its_settings(platform):
     platform.save_flow(PATH, FLOW)
     first = job_tools.schedule_flow(platform, PATH, "0 6 * * *", "Asia/Tokyo", retries=2)
@@ -189,6 +190,7 @@ def test_an_agent_chains_jobs_and_repairs_a_late_load(platform, home):
     assert (result["state"], result["last_write"]["rows"]) == ("stale", 1)
 
 
+@pytest.mark.exhaustive
 def test_an_agent_schedules_and_retries_a_notebook(platform, home):
     cells = [new_code_cell("day = '2020-01-31'"), new_code_cell("open(f'{day}.txt').close()")]
     cells[0].metadata.tags = ["parameters"]

@@ -41,6 +41,7 @@ async def test_replicas_partitions_and_deployments_with_one_client_id_are_report
         assert 'client ID "c" (2 in partition' in replicas["warnings"][0]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("step", "label"),
     [
@@ -59,6 +60,7 @@ async def test_a_first_step_that_nothing_starts_is_reported(tmp_path, step, labe
     assert warning.startswith(f'Nothing starts "{label}" in a deployment. Schedule')
 
 
+@pytest.mark.exhaustive
 async def test_a_variable_that_a_tab_overrides_is_reported(tmp_path):
     env = [{"name": "A", "type": "num", "value": "1"}, {"name": "B", "type": "env", "value": "B"}]
     async with run_platform(tmp_path, cluster={"workers": 0}) as platform:
@@ -69,6 +71,7 @@ async def test_a_variable_that_a_tab_overrides_is_reported(tmp_path):
     assert 'A has no effect in tab "t"' in warning
 
 
+@pytest.mark.exhaustive
 async def test_a_partition_key_without_effect_is_reported(tmp_path):
     entries = [{"id": "t", "type": "tab"}, {"id": "i", "type": "inject", "z": "t", "wires": []}]
     async with run_platform(tmp_path, cluster={"workers": 0}) as platform:

@@ -106,6 +106,7 @@ async def test_a_worker_that_shuts_down_finishes_the_messages_in_progress():
     assert finished == [1]
 
 
+@pytest.mark.exhaustive
 async def test_a_follower_gets_what_was_before_and_what_comes(host):
     flow = await host.start(order())
     assert host.send("f", "screen", {"payload": 1}) == "s"
@@ -191,6 +192,7 @@ async def test_a_newer_revision_is_taken_while_what_did_not_change_goes_on(host)
     assert [(record["seq"], record["body"]["value"]) for record in found] == [(1, 1), (2, 2)]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("entries", "why"),
     [(UNKNOWN, "nobody knows"), (BROKEN, "Failed to start: ValueError: not today")],
@@ -225,6 +227,7 @@ async def test_strict_starts_nothing_that_is_wrong(host):
     assert host.hosted() == []
 
 
+@pytest.mark.exhaustive
 async def test_a_run_that_fails_in_the_middle_of_a_change_is_started_anew(host, caplog):
     flow = await host.start(order(1))
     await flow.run.stop()
@@ -239,6 +242,7 @@ async def test_what_does_not_run_here_is_named(host):
         host.send("f", "s", {})
 
 
+@pytest.mark.exhaustive
 async def test_a_flood_of_messages_is_cut_and_the_log_says_so(host, monkeypatch):
     monkeypatch.setattr(
         "vgd_kernel.features.deployments.worker.event_recorder.FRAMES_PER_SECOND", 0.01
@@ -253,6 +257,7 @@ async def test_a_flood_of_messages_is_cut_and_the_log_says_so(host, monkeypatch)
     assert found[-2]["body"]["value"] == PENDING_EVENTS + 49
 
 
+@pytest.mark.exhaustive
 async def test_a_huge_message_is_recorded_by_its_beginning(host):
     flow = await host.start(order())
     host.send("f", "s", {"payload": "x" * MAX_RECORD_BYTES})
@@ -324,6 +329,7 @@ async def test_a_link_starts_sends_and_stops(host):
         assert first["records"][0]["body"]["value"] == 1
 
 
+@pytest.mark.exhaustive
 async def test_records_of_before_are_not_told_again_when_a_revision_is_taken(host):
     pushed, seen = [], []
 

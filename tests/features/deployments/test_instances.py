@@ -88,6 +88,7 @@ def test_an_instance_starts_when_its_resources_are_freed():
     assert bench.places()["f#1001"] == "h:1"
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize("seed", range(20))
 def test_every_connected_member_has_exactly_its_own_instance(seed):
     chance, bench, owners = random.Random(seed), running(0), {}
@@ -117,6 +118,7 @@ def test_every_connected_member_has_exactly_its_own_instance(seed):
             )
 
 
+@pytest.mark.exhaustive
 def test_the_work_grows_linearly_with_the_devices():
     def calls(count):
         machine, parts = Bench().machine, (METERS, part("sink"))

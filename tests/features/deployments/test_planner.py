@@ -20,6 +20,7 @@ def ask(id, labels=None, *, near="", apart="", **resources):
     return Requirements(id, id.partition("/")[0], labels or {}, resources, near, apart)
 
 
+@pytest.mark.exhaustive_after(4)
 @pytest.mark.parametrize(
     ("asks", "seats", "present", "places"),
     [
@@ -152,6 +153,7 @@ def test_only_what_ran_on_a_lost_worker_moves(asks, seats):
         assert {id: after.get(id) for id in stayed} == stayed
 
 
+@pytest.mark.exhaustive
 def test_ten_thousand_copies_find_a_place_on_a_thousand_workers_in_time():
     seats = [seat(f"w{n:04}", {"site": f"s{n % 50}"}, GPU=10) for n in range(1000)]
     asks = [

@@ -81,12 +81,14 @@ async def test_an_answer_that_was_lost_does_not_lock_the_worker_out(site):
     assert not worker.problem
 
 
+@pytest.mark.exhaustive
 async def test_after_the_grace_a_person_is_needed(site):
     worker = site.worker(away_days=98)
     async with site.door(worker):
         assert "more than 90 days ago. Run `vgd ca token" in (await request_renewal(worker)).problem
 
 
+@pytest.mark.exhaustive
 async def test_a_device_that_was_replaced_under_its_name_is_not_renewed(site):
     old = site.worker(away_days=30)
     site.authority.revoke("edge")
@@ -117,6 +119,7 @@ async def test_a_worker_that_was_revoked_while_away_ends_and_forgets_its_flows(s
         assert home.orders() == []
 
 
+@pytest.mark.exhaustive
 async def test_the_same_token_starts_an_expired_worker_without_asking_anybody(site):
     past = site.at(-30 * DAY_S)
     async with site.door(authority=past) as address:
@@ -136,6 +139,7 @@ async def test_of_machines_that_show_one_token_at_once_one_gets_in(site):
     assert [entry.name for entry in site.authority.issued()] == ["hub", "edge"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("off_s", [600, -600])
 async def test_certificates_of_a_clock_that_is_ten_minutes_off_are_believed_at_once(
     tmp_path, off_s

@@ -83,6 +83,7 @@ async def test_the_key_for_messages_has_to_be_that_of_the_certificate(authority,
             await Link.connect(replace(card, port=port), server)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.asyncio
 async def test_a_frozen_worker_is_noticed_in_time_by_tls(authority, tmp_path):
     server = authority.issue("hub", "server", tmp_path / "hub")
@@ -105,6 +106,7 @@ async def test_a_frozen_worker_is_noticed_in_time_by_tls(authority, tmp_path):
             writer.transport.abort()
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.asyncio
 @pytest.mark.parametrize("role", ["worker", "client"])
 async def test_only_a_server_may_use_a_flow_host(role, authority, tmp_path):
@@ -114,6 +116,7 @@ async def test_only_a_server_may_use_a_flow_host(role, authority, tmp_path):
             await Link.connect(card, other)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.asyncio
 async def test_a_server_says_why_it_refuses_a_worker(authority, tmp_path):
     server = authority.issue("hub", "server", tmp_path / "hub")
@@ -144,6 +147,7 @@ async def test_a_revoked_worker_ends_and_says_why(authority, tmp_path):
         await running
 
 
+@pytest.mark.exhaustive
 @pytest.mark.asyncio
 async def test_a_worker_does_not_start_where_it_would_not_be_believed(authority, tmp_path):
     past = Authority(tmp_path / "authority", clock=lambda: time.time() - 7200)
@@ -167,6 +171,7 @@ async def test_a_worker_does_not_start_where_it_would_not_be_believed(authority,
             await serve(options, Registry(), {}, {}, stop=asyncio.Event())
 
 
+@pytest.mark.exhaustive
 @pytest.mark.asyncio
 async def test_a_worker_that_is_stopped_in_good_order_says_so(authority, tmp_path):
     server = authority.issue("hub", "server", tmp_path / "hub")

@@ -119,6 +119,7 @@ async def test_what_a_worker_pushes_is_there_for_the_next_one(store):
     await asyncio.gather(writing, return_exceptions=True)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("environment", [{}, {"OTHER": "1"}], ids=["in place", "anew"])
 async def test_a_new_revision_on_the_same_worker_goes_on_from_the_last_count(environment):
     host = FlowHost(Registry({"counter": Counter}), {}, {})
@@ -141,6 +142,7 @@ async def test_a_new_revision_on_the_same_worker_goes_on_from_the_last_count(env
     await host.close()
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("before", [0, 2])
 async def test_a_node_that_was_changed_in_place_keeps_its_state_over_a_restart(before):
     host, code = FlowHost(installed(), {}, {}), "state['n'] = state.get('n', 0) + 1"

@@ -80,6 +80,7 @@ def test_a_flow_that_is_named_is_isolated_so_that_its_neighbors_restart_once(wor
     assert not any(cluster.bench.copy(name).losses for name in cluster.starts)
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize("workers", [1, 2, 3])
 @pytest.mark.parametrize("cause", ["crash", "unknown"])
 @pytest.mark.parametrize("culprits", [{"f0"}, {"f2"}, {"f5"}, {"f7"}, {"f1", "f6"}])
@@ -89,6 +90,7 @@ def test_without_a_record_the_suspects_are_split_until_one_is_left(workers, caus
     assert cluster.not_running() == dict.fromkeys(culprits, "failed")
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("workers", [1, 2])
 def test_a_flow_that_failed_for_its_neighbor_comes_back(workers):
     """A thread of f4 crashes while f1, which is always at work, is in the record."""

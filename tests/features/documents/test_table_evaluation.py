@@ -69,6 +69,7 @@ def test_numbers_are_compared_by_value_and_codes_as_text():
     assert rows(evaluated(table)["differences"]) == [["007", 7]]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("dtype", [bool, "boolean", object])
 def test_true_is_one_and_false_is_zero(dtype):
     table = pd.DataFrame({"label": [1, 0, 0, 1], "a": [True, False, False, False]})
@@ -77,10 +78,12 @@ def test_true_is_one_and_false_is_zero(dtype):
     assert "warnings" not in msg
 
 
+@pytest.mark.exhaustive
 def test_the_word_true_is_no_number_in_a_table_without_booleans():
     assert len(evaluated(pd.DataFrame({"label": [1], "a": ["true"]}))["differences"]) == 1
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("column", ["a", "b"])
 def test_the_classification_report_equals_that_of_scikit_learn(column):
     from sklearn.metrics import precision_recall_fscore_support
@@ -98,17 +101,20 @@ def test_the_classification_report_equals_that_of_scikit_learn(column):
         assert list(scores[name]) == pytest.approx(list(values))
 
 
+@pytest.mark.exhaustive
 def test_answers_that_share_no_value_with_the_labels_get_a_warning():
     table = pd.DataFrame({"label": ["ham", "ham", "spam"], "a": [0, 0, 1], "b": ["ham"] * 3})
     [warning] = evaluated(table, ["a", "b"])["warnings"]
     assert """"a" ('0', '1') and the expected values in "label" ('ham', 'spam')""" in warning
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("answers", [["It is Paris.", "It is Rome."], [None, None]])
 def test_free_text_and_missing_answers_get_no_warning(answers):
     assert "warnings" not in evaluated(pd.DataFrame({"label": ["Paris", "Rome"], "a": answers}))
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("table", [TABLE.tail(1), TABLE.head(0)])
 def test_a_table_without_expected_values_has_no_accuracy(table):
     msg = evaluated(table)
@@ -134,6 +140,7 @@ def test_incomplete_and_conflicting_fields_are_refused(fields, text):
         Flow().evaluate(**fields)
 
 
+@pytest.mark.exhaustive
 def test_a_retrieval_score_that_was_not_measured_has_no_label():
     run = {"label": "", "k": 5, "questions": 1, "time": "", "recall": 1}
     cited = report("", [run | {"run": 1}, run | {"run": 2, "cited": 0}])["data"][1]

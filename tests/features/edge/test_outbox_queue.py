@@ -25,6 +25,7 @@ def old_outbox(path, count, delivered):
         connection.executemany("DELETE FROM item WHERE number = ?", [(it,) for it in delivered])
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("delivered", [0, 7, 2500])
 def test_an_old_file_is_migrated_with_its_numbers_and_times(tmp_path, delivered):
     path = tmp_path / "box.sqlite"

@@ -14,6 +14,8 @@ from vgd_kernel.features.healing.readings import (
     WorkerReading,
 )
 
+pytestmark = pytest.mark.exhaustive
+
 STATES = [
     *[{}] * 4,
     *[{"nodes": {"n": NodeReading("n", 50)}}] * 3,

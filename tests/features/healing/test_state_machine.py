@@ -170,6 +170,7 @@ def test_a_metric_that_vanishes_opens_nothing_ends_nothing_and_proves_no_remedy(
     assert loop.log[-1].startswith("No longer measured")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("jump_s", [-86400, 86400])
 def test_a_clock_that_jumps_neither_lifts_a_guard_nor_holds_it_for_longer(jump_s):
     loop = working(heal_per_hour=1)
@@ -204,6 +205,7 @@ def test_a_planned_restart_is_brought_forward_when_the_leak_grows():
     assert loop.play(13, WELL) == ["restart_worker"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("why", ["called off", "no longer expected"])
 def test_a_planned_restart_does_not_happen_when_it_is(why):
     loop = Loop()

@@ -56,6 +56,7 @@ def test_a_read_and_a_write_have_their_rows_times_and_files(record):
     assert (read.files, written.files) == (stamps(["in.csv"]), stamps(["out.csv"]))
 
 
+@pytest.mark.exhaustive
 def test_parameters_are_expanded_and_dates_are_not(record, monkeypatch):
     monkeypatch.setenv("VGD_DUE_TIME", "2026-03-02")
     monkeypatch.setenv("site", "north")
@@ -88,6 +89,7 @@ def test_a_pattern_matches_the_datasets_that_may_share_a_file_with_it(first, sec
     assert (one.matches(other), other.matches(one)) == (is_match, is_match)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("fields", "mode"),
     [({"append": True}, "append"), ({"keys": ["id"]}, "upsert"), ({}, "replace")],
@@ -144,6 +146,7 @@ def test_a_new_file_in_a_folder_is_a_change_if_load_would_read_it(record):
     assert [Path(path).name for path in LocalFiles().changes(read)] == ["e.txt"]
 
 
+@pytest.mark.exhaustive
 def test_a_template_and_a_report_are_datasets(record):
     ROWS.head(0).to_excel("form.xlsx", index=False)
     flow = Flow()
@@ -158,6 +161,7 @@ def test_a_template_and_a_report_are_datasets(record):
     ]
 
 
+@pytest.mark.exhaustive
 def test_a_stream_of_writes_takes_few_lines_and_its_last_one_counts(record):
     flow = Flow()
     flow.add("file in", id="start", filename="lines.txt", filenameType="str", format="lines") >> (
@@ -170,6 +174,7 @@ def test_a_stream_of_writes_takes_few_lines_and_its_last_one_counts(record):
     assert len(record.file.read_text().splitlines()) < 100
 
 
+@pytest.mark.exhaustive
 def test_a_step_with_endless_files_names_their_folder(record):
     Path("out").mkdir()
     for number in range(MAX_DATASETS + 50):
@@ -218,6 +223,7 @@ def test_a_server_is_named_without_its_login(url, namespace, database):
     assert server_at(url) == (namespace, database)
 
 
+@pytest.mark.exhaustive
 def test_a_record_that_cannot_be_written_does_not_fail_the_run(record, monkeypatch):
     monkeypatch.setenv("VGD_DATASETS", json.dumps([str(record.folder / "gone" / "record")]))
     assert record.run(copying()) == []

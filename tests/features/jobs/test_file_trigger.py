@@ -106,6 +106,7 @@ async def test_what_a_run_writes_itself_does_not_start_its_job_again(
     assert last.cause == "other.csv changed"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.asyncio
 async def test_a_file_that_a_shell_of_each_run_may_have_written_starts_one_more_run(
     begin, root, runner, clock, store
@@ -134,6 +135,7 @@ async def test_a_file_that_a_shell_of_each_run_may_have_written_starts_one_more_
     assert causes == ["other.csv changed", "curl.csv changed", "first.csv changed"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.asyncio
 @pytest.mark.parametrize(
     ("pattern", "files", "advice"),

@@ -107,6 +107,7 @@ async def test_a_failed_repeat_holds_it_although_an_earlier_run_succeeded(house,
     assert await house.due_times(mart) == []
 
 
+@pytest.mark.exhaustive
 async def test_parents_that_end_together_start_one_run(house):
     parents = [await house.job(f"load {number}") for number in range(4)]
     mart = await house.job("mart", parents)
@@ -118,6 +119,7 @@ async def test_parents_that_end_together_start_one_run(house):
     assert await house.due_times(mart) == [f"03-0{day}T00:00" for day in range(1, 6)]
 
 
+@pytest.mark.exhaustive
 async def test_a_weekly_parent_counts_with_its_latest_earlier_run(house):
     daily, weekly = await house.job("daily"), await house.job("weekly", "0 1 * * mon")
     mart = await house.job("mart", [daily, weekly])
@@ -128,6 +130,7 @@ async def test_a_weekly_parent_counts_with_its_latest_earlier_run(house):
     assert await house.due_times(mart) == ["03-03T00:00"]
 
 
+@pytest.mark.exhaustive
 async def test_a_parent_that_follows_a_daily_job_is_awaited_daily(house):
     orders, payments = await house.job("orders"), await house.job("payments")
     staging = await house.job("staging", [orders])
@@ -139,6 +142,7 @@ async def test_a_parent_that_follows_a_daily_job_is_awaited_daily(house):
     assert await house.due_times(mart) == ["03-02T00:00"]
 
 
+@pytest.mark.exhaustive
 async def test_an_hourly_parent_refreshes_it_and_a_queued_run_absorbs_triggers(house):
     daily, hourly = await house.job("daily"), await house.job("hourly", "0 * * * *")
     trigger = {"kind": "jobs", "jobs": ["daily", "hourly"], "parameter": "of"}
@@ -158,6 +162,7 @@ async def test_an_hourly_parent_refreshes_it_and_a_queued_run_absorbs_triggers(h
     assert house.runner.asked[-1][1]["of"] == {"daily": {"sum": 3}, "hourly": {"hour": 6}}
 
 
+@pytest.mark.exhaustive
 async def test_days_are_those_of_its_zone_which_defaults_to_that_of_its_parents(house):
     early = await house.job("early", "30 0 * * *", "Europe/Berlin")
     late = await house.job("late", "0 6 * * *", "Europe/Berlin")
@@ -184,6 +189,7 @@ async def test_a_manual_run_a_restart_and_deleted_runs_change_nothing(house, beg
     assert await house.due_times(mart) == ["03-01T12:00", "03-01T00:00"]
 
 
+@pytest.mark.exhaustive
 async def test_an_incomplete_day_is_not_listed_after_a_later_complete_one(house, jobs):
     orders, payments, mart = jobs
     for job, day in ((orders, 1), (orders, 2), (payments, 2)):
@@ -206,6 +212,7 @@ async def test_cycles_and_missing_parents_are_refused_and_one_job_is_the_plain_t
         await house.schedule.remove(payments.id)
 
 
+@pytest.mark.exhaustive
 async def test_a_parent_is_overdue_from_its_own_due_time(house, jobs, store):
     orders, payments, mart = jobs
 
@@ -230,6 +237,7 @@ async def test_a_parent_is_overdue_from_its_own_due_time(house, jobs, store):
     assert overdue_hours("2026-03-21T05:00Z") == {}
 
 
+@pytest.mark.exhaustive
 async def test_a_backfill_reports_the_followers_that_wait(house, jobs):
     orders, payments, mart = jobs
     await house.job("report", [mart])
@@ -245,6 +253,7 @@ async def test_a_backfill_reports_the_followers_that_wait(house, jobs):
     assert "missed" not in (await house.schedule.backfills.of(orders))[0]
 
 
+@pytest.mark.exhaustive
 async def test_a_backfill_reports_skipped_days_and_paused_followers(house):
     orders = await house.job("orders")
     await house.run(orders, "2026-03-01T02:00")

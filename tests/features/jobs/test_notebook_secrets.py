@@ -118,6 +118,7 @@ async def test_a_run_gets_its_secrets_and_leaves_none_behind(tmp_path, monkeypat
     assert [file for file in files if any(mark in file.read_bytes() for mark in marks)] == []
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.starts("python")  # the run may begin before the platform stops
 @pytest.mark.asyncio
 @pytest.mark.parametrize("target", ["weekly.ipynb", "weekly.flow.json"])
@@ -134,6 +135,7 @@ async def test_a_trigger_passes_a_secret_by_reference(tmp_path, target):
         assert platform.secrets.resolve_variables(run.parameters) == {"db_password": "Zq7-event"}
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.asyncio
 @pytest.mark.parametrize("value", ["${secret:db}", "$(HOME)", {"city": ["in ${API_KEY}"]}])
 async def test_a_message_that_names_a_secret_or_variable_starts_no_run(tmp_path, value):
@@ -160,6 +162,7 @@ def test_text_that_no_run_replaces_is_accepted(target, parameters):
     assert refusal_of(target, parameters) == ""
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("value", ['Zq7p@ss w\\rd&"x', "Zq7Tr0ub&dor'3<", "Zq7" + "f3a9c1d2" * 8])
 def test_a_secret_is_masked_where_a_table_escapes_or_shortens_it(value):
     table, mask = pd.DataFrame({"k": [value, "north"]}), Mask()

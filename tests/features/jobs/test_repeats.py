@@ -74,6 +74,7 @@ async def test_a_day_is_refused_until_it_is_confirmed(schedule, root):
     assert (again.state, again.appended_before) == ("succeeded", (str(root / "orders.csv"),))
 
 
+@pytest.mark.exhaustive
 async def test_a_day_is_that_of_the_job_s_zone(schedule):
     job = await create(schedule, {**DAILY, "timezone": "Asia/Tokyo"})
     await run(schedule, job, due_time="2026-03-01T14:00Z")
@@ -82,6 +83,7 @@ async def test_a_day_is_that_of_the_job_s_zone(schedule):
         await schedule.run_now(job.id)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "trigger", [{**DAILY, "cron": "0 6,18 * * tue"}, {"kind": "interval", "every_s": 13 * 3600}]
 )
@@ -93,6 +95,7 @@ async def test_with_several_times_a_day_the_unit_is_the_due_time(schedule, trigg
         await schedule.run_now(job.id, due_time=f"{DAY}T07:00")
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("trigger", "changes"),
     [
@@ -110,6 +113,7 @@ async def test_other_runs_may_be_repeated(schedule, runner, trigger, changes):
     assert [(await run(schedule, job)).state for _ in range(2)] == ["succeeded"] * 2
 
 
+@pytest.mark.exhaustive
 async def test_a_job_that_has_stopped_appending_may_repeat_earlier_days(schedule, runner):
     job = await create(schedule)
     await run(schedule, job, due_time="2026-03-01")
@@ -131,6 +135,7 @@ async def test_a_backfill_skips_a_day_that_a_manual_run_has_loaded(schedule, fin
     assert [each.state for each in await finished(schedule, job, 4)] == ["succeeded"] * 4
 
 
+@pytest.mark.exhaustive
 async def test_a_scheduled_run_fails_after_a_manual_one_which_has_said_so(
     schedule, clock, runner, sent, finished
 ):
@@ -153,6 +158,7 @@ async def test_a_scheduled_run_fails_after_a_manual_one_which_has_said_so(
     assert confirmed.state == "succeeded"
 
 
+@pytest.mark.exhaustive
 async def test_the_first_run_of_a_flow_is_warned_too(schedule, root):
     for append in (False, True):
         flow = Flow()
@@ -174,6 +180,7 @@ async def test_runs_that_are_requested_together_append_once(begin, runner):
     assert (states, len(runner.asked)) == (["failed", "succeeded"], 2)
 
 
+@pytest.mark.exhaustive
 async def test_a_follower_has_the_days_of_its_upstream_job(schedule, runner, finished):
     upstream = await create(schedule, name="upstream")
     follower = await create(schedule, {"kind": "job", "job": upstream.id})
@@ -185,6 +192,7 @@ async def test_a_follower_has_the_days_of_its_upstream_job(schedule, runner, fin
     assert [each.state for each in await finished(schedule, follower, 2)] == ["succeeded"] * 2
 
 
+@pytest.mark.exhaustive
 async def test_a_retried_parent_gets_the_run_that_it_has_started(schedule):
     parent = await run(schedule, await create(schedule, {"kind": "none"}, name="parent"))
     job = await create(schedule)
@@ -192,6 +200,7 @@ async def test_a_retried_parent_gets_the_run_that_it_has_started(schedule):
     assert first == second
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("is_guarded", [False, True])
 async def test_a_failed_run_is_repeated_only_if_that_skips_its_rows(schedule, runner, is_guarded):
     runner.is_guarded, runner.error = is_guarded, TargetError("no")
@@ -205,6 +214,7 @@ async def test_a_failed_run_is_repeated_only_if_that_skips_its_rows(schedule, ru
     assert plan["times"][0]["action"] == ("run" if is_guarded else "appended")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("is_guarded", [False, True])
 async def test_so_is_an_interrupted_run(begin, runner, finished, is_guarded):
     runner.is_guarded = is_guarded
@@ -248,6 +258,7 @@ async def test_a_held_queue_starts_its_runs_when_the_time_is_over(schedule, cloc
     assert [each.state for each in await finished(schedule, job)] == ["succeeded"]
 
 
+@pytest.mark.exhaustive
 async def test_a_job_s_headline_covers_its_backfill(schedule, runner, finished):
     runner.ends.clear()
     job = await create(schedule)

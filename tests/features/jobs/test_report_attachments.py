@@ -109,6 +109,7 @@ def test_a_success_after_a_failure_is_told_once():
     assert list(notices(job_with(), RUN, RUN)) == []
 
 
+@pytest.mark.exhaustive
 def test_what_cannot_be_attached_is_named_and_the_page_stands_in_for_the_pdf(root, monkeypatch):
     monkeypatch.setattr(pdf, "BROWSERS", ())
     monkeypatch.setattr(report_attachments, "MAX_BYTES", 10_000)

@@ -107,6 +107,7 @@ async def test_a_clock_that_is_set_forwards_or_back_neither_loses_nor_doubles(
     assert len(await schedule.runs(job.id)) == 1
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("text", "reason"),
     [

@@ -361,6 +361,7 @@ async def test_the_folders_of_runs_that_are_not_kept_are_removed(schedule, runne
 CRON = {"kind": "cron", "cron": "0 3 * * *"}
 
 
+@pytest.mark.exhaustive_after(4)
 @pytest.mark.parametrize(
     ("field", "fields"),
     [

@@ -65,6 +65,7 @@ async def plant(tmp_path):
 DOWN = "a should be running but is down"
 
 
+@pytest.mark.exhaustive
 async def test_a_storm_of_500_flows_is_one_message_and_so_is_its_end(plant):
     flows = [f"flow-{number}" for number in range(500)]
     for count in (100, 250, 400):
@@ -75,6 +76,7 @@ async def test_a_storm_of_500_flows_is_one_message_and_so_is_its_end(plant):
     assert await plant.run(320) == ["Resolved: VgdFlowDown (500)"]
 
 
+@pytest.mark.exhaustive
 async def test_what_ends_before_it_is_told_is_never_told_and_flapping_is_no_flood(plant):
     assert await plant.run(70, "a") + await plant.run(60) == []
     assert len(plant.alerts.overview()["resolved"]) == 1
@@ -85,6 +87,7 @@ async def test_what_ends_before_it_is_told_is_never_told_and_flapping_is_no_floo
     assert 1 <= len(plant.letters) <= 3
 
 
+@pytest.mark.exhaustive
 async def test_an_alert_that_ends_while_its_rule_must_wait_is_still_reported(plant):
     assert await plant.run(100, "a") == [f"Firing: {DOWN}"]
     assert await plant.run(150, "ab") == []
@@ -119,6 +122,7 @@ async def test_a_restart_neither_repeats_nor_loses_a_letter(plant):
     assert [letter["status"] for letter in plant.letters] == ["firing", "resolved"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("jump_s", [-86_400, 86_400])
 async def test_a_clock_that_jumps_neither_fires_nor_resolves(plant, jump_s):
     await plant.run(30, "a")
@@ -131,11 +135,13 @@ async def test_a_clock_that_jumps_neither_fires_nor_resolves(plant, jump_s):
     assert plant.states() == [("VgdFlowDown", "firing")]
 
 
+@pytest.mark.exhaustive
 async def test_metrics_that_vanish_are_an_alert_of_their_own(plant):
     await plant.run(70, more=[Sample("vgd_flow_up", {"flow": "a"}, 1)])
     assert plant.states() == [("VgdFlowUnmeasured", "firing")]
 
 
+@pytest.mark.exhaustive
 async def test_own_rules_record_keep_firing_and_tell_when_they_break(plant):
     rules = plant.folder / "own.yaml"
     rules.write_text(
@@ -177,6 +183,7 @@ async def test_a_note_reaches_a_webhook_and_a_chat_whose_addresses_stay_secret(p
     assert plant.states() == []
 
 
+@pytest.mark.exhaustive
 async def test_the_error_rate_is_that_of_the_present_revision(plant):
     for revision, rounds in (("1", 60), ("2", 6)):
         for count in range(rounds):

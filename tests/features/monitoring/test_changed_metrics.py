@@ -78,6 +78,7 @@ def snapshots(rng, names, step_s):
         yield Snapshot(wall_s, samples, elapsed_s)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("is_builtin", [True, False])
 def test_alerts_fire_and_resolve_in_the_same_rounds(seed, is_builtin, monkeypatch):

@@ -83,6 +83,7 @@ async def test_what_a_revision_or_replica_counts_after_its_last_sample_is_not_lo
     assert sum(inputs) == 6
 
 
+@pytest.mark.exhaustive
 @pytest.mark.asyncio
 async def test_a_message_that_crosses_to_another_worker_is_one_input(platform):
     entries = flow("far")

@@ -119,6 +119,7 @@ async def test_the_past_is_read_from_what_was_recorded_even_after_a_damaged_file
     assert (tmp_path / "series.sqlite.unreadable").is_file()
 
 
+@pytest.mark.exhaustive
 @pytest.mark.asyncio
 async def test_the_past_has_its_warnings_and_nothing_while_no_server_ran(tmp_path, monkeypatch):
     recorder = Recorder(tmp_path, SeriesSettings())

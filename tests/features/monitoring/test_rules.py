@@ -136,6 +136,7 @@ def test_promtool_fires_and_resolves_the_built_in_alerts_at_the_same_moments(tmp
     promtool_agrees(tmp_path, series, alert_rule_test=checks)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("per_step", [1, 50])
 def test_the_error_alert_has_the_true_rate_and_outlasts_a_failover_and_a_redeploy(per_step):
     counts = summed(during(per_step, per_step))
@@ -184,6 +185,7 @@ def test_promtool_gets_the_same_value_for_every_function_and_operator(tmp_path):
 BUCKETS = (("0.1", 2), ("1", 9), ("+Inf", 10))
 
 
+@pytest.mark.exhaustive
 def test_mangled_expressions_are_evaluated_or_refused_and_nothing_else():
     rng = random.Random(2)
     pieces = [
@@ -213,6 +215,7 @@ def test_mangled_expressions_are_evaluated_or_refused_and_nothing_else():
     assert evaluated > 500
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize(
     ("text", "refusal"),
     [
@@ -258,6 +261,7 @@ groups:
 """
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 def test_a_file_of_ones_own_replaces_rules_and_loses_only_the_bad_ones(tmp_path, encoding):
     own = tmp_path / "own.yaml"
@@ -275,6 +279,7 @@ def test_a_file_of_ones_own_replaces_rules_and_loses_only_the_bad_ones(tmp_path,
     assert "own.yaml is not valid YAML" in files.problems[0]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("data", "refusal"),
     [
@@ -292,6 +297,7 @@ def test_what_is_no_rule_file_is_refused(data, refusal):
         read_rules(data, "own.yaml")
 
 
+@pytest.mark.exhaustive
 def test_the_restarts_of_an_upgrade_fire_no_alert():
     ages = [*range(100, 111), 3, 2, *range(STEPS)]
     series = [

@@ -42,6 +42,7 @@ def test_labels_choose_series_and_what_is_not_a_number_is_a_gap(store):
     assert store.names() == ["queue"]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("step_s", [30, 60, 900, 3600])
 def test_buckets_are_the_same_from_every_tier(store, step_s):
     start_s = MIDNIGHT - 7200
@@ -77,6 +78,7 @@ def test_a_crash_costs_a_minute_at_most_and_a_restart_nothing(tmp_path):
         assert read(second).values == list(range(0, 220, 5))
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("jump_s", [-600, -3650 * DAY_S, 3650 * DAY_S])
 def test_a_clock_that_jumps_and_comes_back_loses_nothing(store, jump_s):
     record(store, MIDNIGHT, 600)
@@ -87,6 +89,7 @@ def test_a_clock_that_jumps_and_comes_back_loses_nothing(store, jump_s):
     assert series.times == sorted(series.times)
 
 
+@pytest.mark.exhaustive
 def test_the_file_keeps_to_its_size_at_the_cost_of_the_oldest(tmp_path):
     rng = random.Random(1)
     keys = [series_key("queue", flow=str(number)) for number in range(40)]

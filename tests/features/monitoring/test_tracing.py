@@ -59,6 +59,7 @@ async def test_a_trace_crosses_to_a_worker_that_was_not_tracing_and_reaches_the_
     assert line.items() >= {**about, "level": "warning", "text": "here"}.items()
 
 
+@pytest.mark.exhaustive
 @pytest.mark.asyncio
 async def test_an_http_call_names_its_span_and_the_back_end_gets_that_span(tmp_path):
     headers, exported = [], []

@@ -50,6 +50,7 @@ def test_predict_takes_data_a_model_type_and_a_node_id(http):
     assert http.post("/predict", json=several).json()["prediction"] == [[10], [3]]
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize(
     ("body", "status", "reason"),
     [
@@ -206,6 +207,7 @@ def test_versions_are_switched_and_split_while_requests_run(models, tmp_path):
         assert ask() in (1, 2)
 
 
+@pytest.mark.exhaustive
 def test_an_added_version_can_be_used(models):
     added = models.add("double.onnx", "sum")
     assert models.use("sum", added) == models.use("sum", added.version) != models.use("sum", 1)

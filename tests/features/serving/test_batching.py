@@ -96,6 +96,7 @@ def where(row):
     return get_worker().address
 
 
+@pytest.mark.exhaustive
 @pytest.mark.asyncio
 @pytest.mark.starts("python")
 async def test_replicas_on_dask_grow_with_the_queue_and_outlive_a_worker(

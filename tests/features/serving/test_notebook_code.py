@@ -115,6 +115,7 @@ def assert_same(version, estimator, data=TABLE, rows=ROWS):
     np.testing.assert_allclose(outputs["probabilities"], estimator.predict_proba(data.copy()))
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "code",
     [
@@ -149,6 +150,7 @@ def test_a_vectorizer_keeps_its_tokenizer(cell):
     assert_same(reloaded(estimator.fit(texts, [1, 0])), estimator, texts, texts)
 
 
+@pytest.mark.exhaustive
 def test_features_name_the_columns_of_a_custom_first_step(cell):
     estimator = fitted(cell, "Ratio()")
     rows = [{"id": "a", **dict(reversed(row.items()))} for row in ROWS]
@@ -157,6 +159,7 @@ def test_features_name_the_columns_of_a_custom_first_step(cell):
         reloaded(estimator)([{"tenure": 1}])
 
 
+@pytest.mark.exhaustive
 def test_versions_with_different_bodies_of_one_name_live_side_by_side(cell):
     first = fitted(cell, "Ratio(), FunctionTransformer(tidy)")
     expected, before = first.predict_proba(TABLE), reloaded(first)
@@ -198,6 +201,7 @@ def test_a_version_without_stored_code_still_uses_the_notebook(cell):
         load(content, Recipe("sklearn", trusted=types))
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("variable", "cause"),
     [("stemmer = object()", "stemmer, which is a"), ("API_KEY = 'k-123'", "in plain text")],
@@ -216,11 +220,13 @@ def test_code_that_cannot_be_stored_is_added_with_a_warning(
         models.add(fitted(cell, "FunctionTransformer(lambda rows: tidy(rows))"), "churn")
 
 
+@pytest.mark.exhaustive
 def test_a_model_that_can_need_no_other_module_starts_no_process(models, caplog):
     models.add(DecisionTreeClassifier().fit(TABLE, LABELS), "tree")  # a unit test may start none
     assert not caplog.messages
 
 
+@pytest.mark.exhaustive
 @pytest.mark.starts("python")
 def test_a_module_beside_the_notebook_is_a_warning(cell, models, monkeypatch, caplog):
     Path("own_rates.py").write_text("RATE = 2")

@@ -59,6 +59,7 @@ def test_the_newest_version_is_in_use_until_others_are_chosen(vgd, registry):
     assert [row["version"] for row in vgd("use sum latest")] == [3]
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("line", "reason"),
     [
@@ -116,6 +117,7 @@ def test_an_estimator_takes_rows_by_name_or_in_order(models, registry):
         models.add(LogisticRegression(), "churn")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.starts("python")
 def test_a_function_takes_along_what_it_uses(models, registry):
     factor = 3
@@ -140,6 +142,7 @@ def test_a_model_of_hugging_face_is_kept_with_its_files(models, registry):
     assert math.dist(cat, kitten) < math.dist(cat, tax)
 
 
+@pytest.mark.exhaustive
 def test_weights_beside_a_graph_become_part_of_the_version(models, registry):
     Path("apart.onnx").write_bytes(network([[0], [0]], weights_in="apart.data"))
     Path("apart.data").write_bytes(struct.pack("<2f", 3, 30))
@@ -156,12 +159,14 @@ def test_a_file_that_has_changed_is_not_loaded(registry):
         loaded(registry, "sum")
 
 
+@pytest.mark.exhaustive
 def test_a_version_comes_back_from_a_folder_of_mlflow_as_it_was(models, registry):
     before, after = registry.version("sum"), models.from_mlflow(models.to_mlflow("sum", "back"))
     for field in ("sha256", "recipe", "signature", "metrics"):
         assert getattr(after, field) == getattr(before, field)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("flavors", "reason"),
     [

@@ -69,6 +69,7 @@ async def test_a_prediction_becomes_a_column(registry):
     assert "needs a table" in outcome.errors[1]
 
 
+@pytest.mark.exhaustive
 async def test_a_model_that_is_not_there_is_an_error_of_the_message(registry):
     assert "vgd model add" in str((await predicted(registry, [1], model="churn")).errors)
 
@@ -129,6 +130,7 @@ class OneWorker:
         """Nothing is to be done."""
 
 
+@pytest.mark.exhaustive
 async def test_a_worker_with_a_registry_of_its_own_is_sent_the_model(models, registry, tmp_path):
     (tmp_path / "wide.onnx").write_bytes(network(np.ones((2, 40_000)), np.ones((40_000, 1))))
     models.add("wide.onnx", "sum")  # more than one piece

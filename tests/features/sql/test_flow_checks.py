@@ -7,6 +7,7 @@ from vgd_kernel.cli.main import main
 from vgd_kernel.model import FlowDocument
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("fields", "has_note"),
     [
@@ -31,6 +32,7 @@ def reported(flow):
     return [each.field for each in flow.check() if each.type == "sql"]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("arguments", "engine", "fields"),
     [
@@ -51,6 +53,7 @@ def test_a_url_selects_the_server_or_gets_a_warning(arguments, engine, fields, t
     assert (stored.entry("sql")["engine"], reported(stored)) == (engine, fields)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("engine", ["sqlite", "duckdb", "server"])
 def test_generated_code_keeps_the_engine(engine):
     flow = Flow()
@@ -70,6 +73,7 @@ def stored_rows(flow):
     return flow.sql('SELECT * FROM "Orders"', file="shop.db")
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("build", "warns"),
     [
@@ -114,6 +118,7 @@ def test_a_stored_replacement_that_sql_follows_is_a_staging_table(following, sin
     assert FlowDocument(entries).entry("n1").get("replace_with_increment", False) == is_staging
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("wait", [True, False])
 def test_a_run_prints_that_a_table_in_memory_is_lost(wait, caplog):
     flow = Flow()

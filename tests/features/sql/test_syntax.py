@@ -40,6 +40,7 @@ def test_duckdb_needs_a_grant_for_each_file_that_it_reads():
     assert sorted(files) == ["a.csv", "b.csv", "c.csv", "d.json", "e.parquet"]
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize(
     "sql",
     [
@@ -100,6 +101,7 @@ def result_and_log(query, payload, **fields):
         return msg["payload"], [line.text for line in run.logs()]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("source", ["VALUES (:v)", "SELECT v FROM payload"])
 def test_sql_runs_without_sqlglot(without_sqlglot, source):
     query = f"INSERT INTO t {source}; SELECT sum(v) AS s FROM t"
@@ -107,6 +109,7 @@ def test_sql_runs_without_sqlglot(without_sqlglot, source):
     assert (rows[-1], log) == ({"s": 0.3}, [])
 
 
+@pytest.mark.exhaustive
 def test_a_conversion_that_needs_sqlglot_is_not_skipped_silently(without_sqlglot):
     _, [warning] = result_and_log("SELECT sum(v) FROM payload", pd.DataFrame({"v": ["1,5", "2,5"]}))
     assert '"v" is passed as text, because sqlglot is not installed' in warning

@@ -33,6 +33,7 @@ def test_a_rank_without_a_direction_is_an_error(build):
         build(Flow().read_table("a.csv"))
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     "build",
     [
@@ -65,6 +66,7 @@ def test_the_canvas_writes_a_direction(monkeypatch):
     assert 'column="a", descending=True' in book.code
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("formula", "result"),
     [("replace(n, 0, 1)", "-11"), ('upper(replace(`s`, "male", "m"))', "FEM")],
@@ -82,6 +84,7 @@ def test_generated_code_keeps_a_formulas_replacement_of_parts(monkeypatch, formu
 TIMES = ["2024-01-30 09:00", "2024-01-30 23:30"]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("key", [col("at").date(), col.formula("date(at)")])
 @pytest.mark.parametrize(
     "cells", [TIMES, pd.to_datetime(TIMES), pd.to_datetime(TIMES).tz_localize("America/Lima")]
@@ -96,6 +99,7 @@ def test_date_gives_the_day(key, cells, caplog):
     assert not caplog.messages
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("condition", "count"),
     [

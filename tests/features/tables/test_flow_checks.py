@@ -72,6 +72,7 @@ def test_charts_rules_and_partitions_name_columns_too(flow):
     ]
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     "fields",
     [

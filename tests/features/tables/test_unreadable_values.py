@@ -85,6 +85,7 @@ def test_each_calculation_refuses_stray_text(step):
     assert '"1200 (est)" in row' in failure(step(reading(COSTS)))
 
 
+@pytest.mark.exhaustive
 def test_sorting_grouping_and_equality_need_no_value():
     houses = reading("house\n9\n14a\n100\n14\n")
     assert houses.sort_rows("house").output()["house"].tolist() == ["9", "14", "100", "14a"]
@@ -94,6 +95,7 @@ def test_sorting_grouping_and_equality_need_no_value():
     assert warnings_of(houses) == []
 
 
+@pytest.mark.exhaustive
 def test_only_the_rows_that_are_needed_count():
     assert total(reading(COSTS).filter_rows(col("site") != "B")) == 440
     twice = col.when(col("site") != "B").then(col("amount") * 2).otherwise(0)
@@ -341,6 +343,7 @@ def test_a_script_refuses_tomorrows_cell(options):
         exec(script, {})
 
 
+@pytest.mark.exhaustive
 def test_a_stray_beside_an_unclear_separator_is_named_and_the_reader_is_not_advised():
     rows = reading('site,amount\nA,163\nB,n.v.t.\nC,7\nD,"491,524"\n')
     text = failure(rows.group_rows(total=TOTAL))
@@ -351,6 +354,7 @@ def test_a_stray_beside_an_unclear_separator_is_named_and_the_reader_is_not_advi
     assert "read table" not in filtered
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("form", ["{}-Dec-2019", "{} DEC 2019 10:30", '"December {}, 2019"'])
 def test_dates_with_a_month_name_are_read_beside_a_word(form):
     days = "".join(f"{form.format(day)},{day}\n" for day in (12, 3, 14))

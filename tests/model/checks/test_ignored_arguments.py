@@ -74,6 +74,7 @@ def test_no_argument_is_ignored_silently(type):
                     assert is_reported == (values[mode] not in allowed), entry
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("method", "arguments", "field"),
     [
@@ -109,6 +110,7 @@ def test_a_step_whose_settings_change_nothing_gets_a_warning(method, arguments, 
     assert passes_table_on(step) == bool(field)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("path", "fields"), [("a.csv", ["sheet"]), ("a.xlsx", ["separator"]), ("${FILE}", [])]
 )
@@ -118,6 +120,7 @@ def test_the_extension_of_a_written_file_is_a_mode(path, fields):
     assert [each.field for each in flow.check()] == fields
 
 
+@pytest.mark.exhaustive
 def test_output_prints_the_warnings_of_the_steps_that_it_runs(caplog):
     flow = Flow()
     rows = flow.inject([{"a": 1}])

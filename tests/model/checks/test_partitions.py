@@ -10,6 +10,7 @@ def function(id, code, **fields):
     return {"id": id, "type": "function", "z": "t", "func": code, "wires": [[]], **fields}
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "other",
     [

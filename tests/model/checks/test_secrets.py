@@ -9,6 +9,7 @@ def node(type="alien", **fields):
     return {"id": "n", "type": type, **fields}
 
 
+@pytest.mark.exhaustive_after(4)
 @pytest.mark.parametrize(
     ("entry", "field"),
     [
@@ -37,6 +38,7 @@ def test_a_secret_is_named_with_its_field_and_not_shown(findings, entry, field):
     assert SECRET not in seen
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize(
     "entry",
     [
@@ -63,6 +65,7 @@ def test_what_only_speaks_of_secrets_is_no_finding(findings, entry):
     assert findings("secret", entry) == []
 
 
+@pytest.mark.exhaustive
 @pytest.mark.timeout(10)
 def test_a_picture_in_a_field_takes_no_time(findings):
     assert findings("secret", node(picture="iVBOR" * 80_000)) == []

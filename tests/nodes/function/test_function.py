@@ -23,6 +23,7 @@ MOMENT = datetime.datetime(2026, 1, 2, tzinfo=datetime.UTC)
 LATER = MOMENT + datetime.timedelta(seconds=1)
 
 
+@pytest.mark.exhaustive_after(4)
 @pytest.mark.parametrize(
     ("func", "payload", "result"),
     [
@@ -61,6 +62,7 @@ def test_javascript_gets_a_message_and_returns_one(
     assert outcome.outputs[0][0]["_msgid"] == "m"
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("func", "text"),
     [
@@ -121,6 +123,7 @@ def test_a_syntax_error_of_javascript_names_the_line_at_the_start(play: Play) ->
     assert caught.value.problems[0].field == "func"
 
 
+@pytest.mark.exhaustive
 def test_code_that_closes_its_function_leaves_nothing_for_the_next_check() -> None:
     from vgd_kernel.nodes.function._javascript.code import syntax_errors
     from vgd_kernel.nodes.function.function import Function

@@ -95,6 +95,7 @@ async def test_a_value_set_by_one_function_is_seen_by_the_next() -> None:
     assert seen["end"] == [3, 3, 3]
 
 
+@pytest.mark.exhaustive
 async def test_a_loop_of_one_message_fails_it_and_the_others_go_on() -> None:
     second = "while (msg.payload === 1) {} return msg;"
     flow = chain("return msg;", second, timeout=1)
@@ -113,6 +114,7 @@ async def test_an_endless_ring_of_functions_lets_the_loop_breathe() -> None:
             assert not await run.idle(0.01)
 
 
+@pytest.mark.exhaustive
 async def test_a_growing_value_of_the_own_context_is_known_outside_in_the_end() -> None:
     keep = "const a = context.get('a') || []; a.push(msg.payload); context.set('a', a); return msg;"
     events: list[Event] = []

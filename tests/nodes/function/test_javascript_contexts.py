@@ -355,6 +355,7 @@ async def test_an_entry_in_two_collections_changes_in_both(
         assert flow.context.get(path) == 2
 
 
+@pytest.mark.exhaustive
 async def test_jsonata_reads_a_context_value_with_dates_buffers_and_cycles() -> None:
     code = "const a = {at: new Date(0), data: Buffer.from('x'), u: undefined}; flow.set('a', a);"
     nodes = (
@@ -368,6 +369,7 @@ async def test_jsonata_reads_a_context_value_with_dates_buffers_and_cycles() -> 
             assert (at.year, others) == (1970, [b"x", False])
 
 
+@pytest.mark.exhaustive
 async def test_a_large_value_outlasts_the_memory_error_of_other_code() -> None:
     nodes = (
         function("adds", "flow.get('all').image = Buffer.alloc(9e6); return msg;"),
@@ -499,6 +501,7 @@ async def test_a_change_through_another_key_or_a_closure_is_seen(modules: tuple[
         assert flow.context.get("s") == {"v": 3, "note": "kept"}
 
 
+@pytest.mark.exhaustive
 async def test_other_nodes_read_the_size_of_a_collection() -> None:
     fill = """flow.set('room', {guests: new Set('abc')});
     return {map: new Map([[1, 2]]), samples: new Int16Array(4)};"""

@@ -30,6 +30,7 @@ def no_translation() -> Iterator[None]:
         yield
 
 
+@pytest.mark.exhaustive_after(5)
 @pytest.mark.parametrize(
     ("source", "names", "written"),
     [
@@ -65,6 +66,7 @@ def test_the_properties_that_a_body_names_cross(
     assert (sorted(use.names), sorted(use.written)) == (names, written)
 
 
+@pytest.mark.exhaustive_after(5)
 @pytest.mark.parametrize(
     "source",
     [
@@ -114,6 +116,7 @@ def test_of_a_request_only_what_the_body_names_crosses(
     assert use.request == request_names
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("body", "query"),
     [

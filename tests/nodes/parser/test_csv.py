@@ -37,6 +37,7 @@ def payloads(outcome: NodeOutcome) -> list[Any]:
 BOTH = pytest.mark.parametrize("rules", ["rfc", ""], ids=["rfc", "legacy"])
 
 
+@pytest.mark.exhaustive_after(8)
 @BOTH
 @pytest.mark.asyncio
 @pytest.mark.parametrize(
@@ -107,6 +108,7 @@ async def test_a_sequence_without_a_last_row_ends_with_an_empty_message(rules: s
     assert [msg["complete"] for msg in outcome.outputs[0]] == [True]
 
 
+@pytest.mark.exhaustive_after(6)
 @BOTH
 @pytest.mark.asyncio
 @pytest.mark.parametrize(

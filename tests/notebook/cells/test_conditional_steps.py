@@ -12,6 +12,7 @@ STARTS = [
 ]
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize("skip", [False, True])
 @pytest.mark.parametrize("start", STARTS)
 def test_inserting_and_deleting_keep_the_variable(monkeypatch, tmp_path, start, skip):

@@ -27,6 +27,7 @@ def shown(lab, source):
     return flow, view
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "source",
     [
@@ -57,6 +58,7 @@ def test_a_flow_without_nodes_is_named_too(lab):
     assert (lab.sources["c"], flow.name) == (EMPTY.replace("untitled", "orders"), "orders")
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("is_edited_since", [False, True])
 def test_undo_and_redo_change_the_name_and_move_the_copies(lab, is_edited_since):
     flow, view = shown(lab, FLOW)
@@ -83,6 +85,7 @@ def unreachable():
     raise ServerError("The server does not answer.")
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("source", "label", "deployments"),
     [
@@ -103,6 +106,7 @@ def test_otherwise_only_the_label_changes(lab, source, label, deployments):
     assert f'label="{label}"' in lab.sources["c"]
 
 
+@pytest.mark.exhaustive
 def test_a_job_that_cannot_follow_is_reported(lab):
     flow, view = shown(lab, FLOW)
     flow.canvas.copies.movers["job"] = lambda former: unreachable()

@@ -247,6 +247,7 @@ def _folder(monkeypatch, tmp_path):
     monkeypatch.chdir(tmp_path)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("seed", range(4))
 def test_a_fresh_execution_equals_the_canvas_after_every_step(monkeypatch, seed):
     check_seeds(monkeypatch, [seed], 10)

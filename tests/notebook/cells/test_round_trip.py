@@ -90,6 +90,7 @@ def hidden_fields(cls, entry):
     }
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("type", FEW)
 def test_a_form_becomes_one_call_that_gives_the_same_form(monkeypatch, type):
     round_trip(monkeypatch, type)

@@ -34,6 +34,7 @@ def lab(monkeypatch, tmp_path):
     lab.restart()
 
 
+@pytest.mark.exhaustive
 def test_a_cell_that_begins_by_configuring_its_tab_can_be_edited(lab):
     flow = lab.run(
         FLOW.replace("flow.inject", 'flow["tab"].configure(parameters={"DAY": "1"})\nflow.inject')
@@ -55,6 +56,7 @@ def test_the_flow_changes_only_when_the_page_has_written_the_text(lab):
     assert view.session.commit(reply["token"]), "a page may repeat its acknowledgment"
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("id", ["a1b2", "change"])
 def test_a_new_cell_names_a_node_as_its_code_does_after_a_restart(lab, id):
     flow = lab.run(FLOW)
@@ -92,6 +94,7 @@ def test_a_refused_edit_is_reverted_and_not_stored(lab):
     assert lab.canvases == {}
 
 
+@pytest.mark.exhaustive
 def test_the_first_edit_that_spells_out_a_computed_name_says_so(lab):
     view = View(lab, lab.run(FLOW + 'for m in ["jan"]:\n    flow.debug(name=f"dear {m}")\n'))
     view.set("out", active=False)
@@ -108,6 +111,7 @@ def test_a_plan_is_not_committed_after_a_cell_has_changed_the_flow(lab):
     assert not view.session.commit(reply["token"])
 
 
+@pytest.mark.exhaustive
 def test_a_second_page_waits_for_the_commit_and_for_its_text(lab):
     flow = lab.run(FLOW)
     mine, theirs = View(lab, flow), View(lab, flow, "q")
@@ -135,6 +139,7 @@ def test_undo_restores_the_exact_text_and_keeps_the_positions(lab):
     assert (flow.entry("out")["name"], flow.entry("start")["y"]) == ("other", 400)
 
 
+@pytest.mark.exhaustive
 def test_undo_keeps_what_a_cell_added_after_an_earlier_edit(lab):
     flow = lab.run(FLOW)
     view = View(lab, flow)
@@ -167,6 +172,7 @@ def test_positions_and_pins_follow_their_nodes_through_a_code_change(lab):
     assert len(set(spots)) == 4
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("record", [None, [], {"format": 1, "nodes": [{"id": 1}]}, {"format": 9}])
 def test_an_unreadable_layout_leaves_the_automatic_one(lab, record):
     expected = lab.run(FLOW).entries()
@@ -174,6 +180,7 @@ def test_an_unreadable_layout_leaves_the_automatic_one(lab, record):
     assert lab.run(FLOW).entries() == expected
 
 
+@pytest.mark.exhaustive
 def test_a_stored_layout_never_changes_the_order_of_inputs(lab):
     source = """from vgd_kernel import Flow
 flow = Flow("a")
@@ -184,6 +191,7 @@ one, two = flow.read_table("1.csv", name="one"), flow.read_table("2.csv", name="
     assert flow.entry("one")["y"] < flow.entry("two")["y"]
 
 
+@pytest.mark.exhaustive
 def test_removing_a_written_order_swaps_the_rows_of_whole_branches(lab):
     source = """from vgd_kernel import Flow
 flow = Flow("a")
@@ -217,6 +225,7 @@ def inputs_of_all(flow):
     return in_input_order(senders, flow.by_id(), flow.entry("all").get("order"))
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("order", [["new", "two"], ["two", "new"]])
 def test_an_automatic_layout_stores_nothing_and_a_new_kernel_gives_the_same_flow(lab, order):
     flow = lab.run(TABLES)
@@ -235,6 +244,7 @@ def test_an_automatic_layout_stores_nothing_and_a_new_kernel_gives_the_same_flow
     assert (places(fresh), inputs_of_all(fresh)) == (places(flow), order)
 
 
+@pytest.mark.exhaustive
 def test_a_pin_leaves_the_layout_automatic_and_a_move_ends_that_until_its_undo(lab):
     view = View(lab, lab.run(FLOW))
     view.finish(view.plan(view.change("change", vgd={"pin": PIN}), is_automatic=True))
@@ -250,6 +260,7 @@ def test_a_pin_leaves_the_layout_automatic_and_a_move_ends_that_until_its_undo(l
     assert all("x" not in row for row in lab.layouts["a"]["nodes"])
 
 
+@pytest.mark.exhaustive
 def test_a_move_keeps_a_downward_direction_through_a_restart_and_until_its_undo(lab):
     view = View(lab, lab.run(FLOW))
     view.finish(view.plan(view.change("out", y=100), direction="down"))
@@ -265,6 +276,7 @@ def test_a_move_keeps_a_downward_direction_through_a_restart_and_until_its_undo(
     assert "direction" not in saved_output(flow)[FLOW_MIME]
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("code", "is_automatic"),
     [
@@ -288,6 +300,7 @@ def test_nodes_that_the_code_or_a_file_places_are_not_laid_out(lab, tmp_path, co
     assert (output["image/svg+xml"] != draw(flow, flow.registry)) == is_automatic
 
 
+@pytest.mark.exhaustive
 def test_arranging_on_the_canvas_keeps_a_written_order(lab):
     source = TABLES.replace('name="all"', 'name="all", order=["one", "two"]')
     flow = lab.run(source)
@@ -295,6 +308,7 @@ def test_arranging_on_the_canvas_keeps_a_written_order(lab):
     assert (lab.sources["c"], inputs_of_all(flow)) == (source, ["one", "two"])
 
 
+@pytest.mark.exhaustive
 def test_a_step_that_is_typed_goes_between_the_nodes_that_the_user_placed(lab):
     view = View(lab, lab.run(FLOW))
     for id, x in (("start", 300), ("change", 480), ("out", 660)):
@@ -321,6 +335,7 @@ def test_an_edit_from_python_is_written_into_the_cell_or_reverted(lab):
     assert flow.entry("out")["name"] == "drawn"
 
 
+@pytest.mark.exhaustive
 def test_stored_changes_keep_their_mode_until_they_are_moved_into_the_cell(lab):
     lab.writes_cells = False
     flow = lab.run(FLOW)
@@ -411,6 +426,7 @@ def test_undo_and_redo_of_a_deletion_keep_the_variable_and_later_edits(lab, orde
         assert lab.sources["c"] == deleted
 
 
+@pytest.mark.exhaustive
 def test_a_restored_node_follows_the_present_value_of_its_variable(lab, orders):
     _, undo = delete_filter(orders)
     choices = {"variable:gross:min_qty": "assign"}
@@ -422,6 +438,7 @@ def test_a_restored_node_follows_the_present_value_of_its_variable(lab, orders):
     assert "qty > 30" in json.dumps(orders.session._flow.entry("large"))
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("answer", ["assign", "replace"])
 def test_undo_of_a_changed_variable_asks_nothing_after_a_later_edit(lab, orders, answer):
     before, choices = dict(lab.sources), {"variable:large:min_qty": answer}
@@ -445,6 +462,7 @@ def test_an_undo_that_cannot_bring_a_variable_back_is_refused(lab, orders):
     assert "min_qty cannot be put back" in reply["message"]
 
 
+@pytest.mark.exhaustive
 def test_undo_in_a_cell_takes_the_canvas_along_after_a_comment_was_typed(lab, orders):
     rename(orders, "large", "few")
     lab.sources["c"] = typed = ORDERS.replace("my comment", "our comment")
@@ -455,6 +473,7 @@ def test_undo_in_a_cell_takes_the_canvas_along_after_a_comment_was_typed(lab, or
     assert lab.sources["c"] == typed.replace('"large"', '"many"')
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("cell", "old", "new", "is_behind"),
     [
@@ -473,12 +492,14 @@ def test_typed_code_puts_the_canvas_behind(lab, orders, cell, old, new, is_behin
         assert reply.get("cell") == (cell if is_behind else None)
 
 
+@pytest.mark.exhaustive
 def test_a_parameter_that_was_typed_before_the_flow_ran_puts_the_canvas_behind(lab, orders):
     lab.sources["p"] = "min_qty = 45"
     reply = check(View(lab, lab.run(ORDERS)))
     assert reply["message"] == 'The cell "min_qty = 45" has changed since it ran. Run it first.'
 
 
+@pytest.mark.exhaustive
 def test_a_change_of_another_flow_with_the_same_variable_does_not_count(lab):
     lab.run(FLOW, "first")
     view = View(lab, lab.run(FLOW.replace('"a"', '"b"')))

@@ -25,6 +25,7 @@ def settings(node="debug", **options):
     return lambda canvas: canvas.set(node, vgd=options)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("plain", "waiting"),
     [
@@ -50,6 +51,7 @@ def test_retries_are_arguments(notebook):
     assert draw(book, settings()) == "flow.gather(a, b).debug()"
 
 
+@pytest.mark.exhaustive
 def test_an_edit_keeps_the_other_arguments_as_they_are_written(notebook):
     book = notebook('N = 2\nflow.after(a, b).debug(retries=N, retry_delay_s="1m")')
     change = settings(wait=True, retries=4, retryDelay=60)
@@ -68,6 +70,7 @@ def test_wires_of_a_waiting_step(notebook):
     assert draw(book, lambda canvas: canvas.connect("a", "debug")) == "flow.after(a).debug()"
 
 
+@pytest.mark.exhaustive
 def test_inserting_and_deleting_around_a_waiting_step(notebook):
     book = notebook("flow.after(a, b).json().debug()")
     code = draw(book, lambda canvas: canvas.splice(canvas.add("unique rows", "new"), "a", "json"))
@@ -84,6 +87,7 @@ def test_a_pasted_step_with_settings(notebook):
     assert draw(notebook(""), paste).strip() == "flow.after(a, b).json(retries=2)"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "code",
     [
@@ -116,6 +120,7 @@ def test_other_options_survive(notebook):
     assert code == 'flow.after(a).debug(raw={"vgd": {"placement": {"worker": "w"}}}, retries=1)'
 
 
+@pytest.mark.exhaustive
 def test_running_an_edited_cell_again_changes_the_settings(notebook):
     book = notebook("", "flow.gather(a, b).debug()")
     book.run("c1", "flow.after(a, b).debug(retries=1)")

@@ -90,6 +90,7 @@ def is_refusal(text):
     return isinstance(text, str) and "The sandbox refused" in text and "grant" in text
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("node", [FILE_IN, {"type": "read table"}, {"type": "load"}])
 async def test_a_path_in_a_message_is_read_only_in_the_flows_folder(home, node):
     async with running(home, node) as flow:
@@ -107,6 +108,7 @@ async def test_patterns_and_addresses_do_not_lead_out(home, monkeypatch):
             assert is_refusal(await flow.send(filename=name)), name
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("node", [FILE, {"type": "write table"}])
 async def test_only_the_output_folder_is_written(home, node):
     async with running(home, node) as flow:
@@ -144,6 +146,7 @@ async def test_a_query_reads_and_writes_only_what_is_granted(home, monkeypatch):
     assert "secret" in (home / "private.csv").read_text()
 
 
+@pytest.mark.exhaustive
 async def test_a_flow_in_a_home_gets_only_what_is_granted(home):
     async with running(home, FILE_IN, folder="") as flow:
         assert "directly in a home directory" in await flow.send(filename="private.csv")
@@ -154,6 +157,7 @@ async def test_a_flow_in_a_home_gets_only_what_is_granted(home):
         assert "cannot be granted" in await flow.send(filename="sales/state/rows.csv")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("folder", "output"), [("sales", "sales/output"), ("", "output/line")])
 async def test_a_report_without_a_path_goes_to_the_output_folder(home, folder, output):
     async with running(home, {"type": "report", "title": "Week"}, folder=folder) as flow:
@@ -174,11 +178,13 @@ async def test_a_sandbox_node_narrows_the_paths_and_never_widens_them(home):
             assert is_refusal(str(flow.run.problems[0]))
 
 
+@pytest.mark.exhaustive
 async def test_a_type_that_is_allowed_by_name_keeps_its_access(home):
     async with running(home, FILE_IN, policy=Policy(confined=True, nodes=("file in",))) as flow:
         assert "secret" in await flow.send(filename="../private.csv")
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize("type", ["retrieve", "vector store", "evaluate", "sql", "cache"])
 @pytest.mark.parametrize("policy", [HUB, Policy(confined=True)])
 async def test_a_database_elsewhere_is_refused_before_the_start(home, type, policy):
@@ -427,6 +433,7 @@ async def test_no_builtin_type_reaches_what_it_did_not_declare(home, web, monkey
     assert {name: what for name, what in reached.items() if what} == {}
 
 
+@pytest.mark.exhaustive
 async def test_a_wrong_declaration_would_be_noticed(home, web, monkeypatch):
     monkeypatch.setattr(Load, "spec", replace(Load.spec, reaches="nothing"))
     for module in ("features.documents.nodes.load", "toolkit.runtime.folders"):

@@ -26,6 +26,7 @@ def statistics(values, dtype=None, top=8):
     return answer | answer.get(FOR_EDITORS, {})
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("values", "dtype", "read"),
     [
@@ -58,6 +59,7 @@ def test_edges_are_round():
     assert months["edges"][:2] == ["2024-01-01", "2024-02-01"]
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("values", "dtype", "total"),
     [

@@ -46,6 +46,7 @@ class Panel:
 BERLIN = pd.to_datetime(["2025-03-30 03:00:00.000000001", None]).tz_localize("Europe/Berlin")
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("column", "cells"),
     [
@@ -98,6 +99,7 @@ def test_a_list_of_rows_keeps_integers_and_tells_absent_from_none():
     ]  # fmt: skip
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "ordered",
     [
@@ -112,6 +114,7 @@ def test_numbers_that_a_bad_cell_kept_text_are_sorted_as_numbers(ordered):
     assert panel.column(sort=0, descending=True) == ordered
 
 
+@pytest.mark.exhaustive
 def test_a_million_rows_are_sorted_searched_and_summarized_a_window_at_a_time():
     panel = Panel(pd.DataFrame({"n": np.arange(1_000_000), "tag": ["a"] * 999_999 + ["Odd"]}))
     last = panel.ask("rows", start=999_999, count=100)

@@ -6,6 +6,7 @@ import pytest
 from vgd_kernel.services.inspection.table_view import TableView
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("search", "labels"),
     [("ZÜR", ["1"]), ("03-29 03:00:00.5", ["0"]), ("+02:", ["0"]), ("NaT", ["1"])],
@@ -16,6 +17,7 @@ def test_words_and_times_are_found_as_they_are_shown(search, labels):
     assert view.rows(range(2), range(2), search=search)["labels"] == labels
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("zone", [None, "Europe/Berlin", "America/St_Johns"])
 @pytest.mark.parametrize("unit", ["s", "ms", "us", "ns"])
 def test_every_time_is_found_by_its_whole_text(unit, zone):

@@ -54,6 +54,7 @@ async def test_requests_that_come_together_are_answered_in_their_order(serving):
     assert len(held) == 3
 
 
+@pytest.mark.exhaustive
 async def test_thousands_of_requests_in_one_packet_are_answered(serving):
     first = []
 
@@ -83,6 +84,7 @@ async def test_a_second_answer_is_refused(serving):
     assert told == [False]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("line", "asked", "status", "answered", "body", "last"),
     [

@@ -31,6 +31,7 @@ def as_run(entry):
     return fields, pairs
 
 
+@pytest.mark.exhaustive_after(5)
 @pytest.mark.parametrize(
     "entry",
     [

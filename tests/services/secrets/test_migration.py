@@ -57,6 +57,7 @@ def files_with(text: bytes, folder: Path) -> list[str]:
     return [path.name for path in folder.rglob("*") if path.is_file() and text in path.read_bytes()]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.asyncio
 @pytest.mark.parametrize("release", SCHEMAS)
 async def test_a_server_migrates_the_revisions_of_an_earlier_release(tmp_path, release):

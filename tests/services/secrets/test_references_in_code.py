@@ -34,6 +34,7 @@ def filled(tmp_path):
     return fill
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize("value", VALUES)
 def test_python_and_json_get_the_value(filled, value):
     literals = [
@@ -63,6 +64,7 @@ def test_a_plain_value_and_one_outside_a_literal_are_pasted(filled):
     assert filled("[4711]", "python", code=code)["code"] == code.replace("${secret:pw}", "[4711]")
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize("value", VALUES)
 @pytest.mark.parametrize("quote", ["'", '"'])
 @pytest.mark.parametrize("indent", [0, 100])
@@ -95,6 +97,7 @@ def entered(tmp_path):
     return fill
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize("value", ENTERED)
 def test_an_entered_value_arrives_from_a_url(entered, value):
     url = "http://ada:REF@plant/a?key=REF&again=REF&page=2"
@@ -120,6 +123,7 @@ def test_parts_of_urls_that_are_not_encoded(entered, url, value, expected):
     assert entered(value, "http request", url=url)["url"] == expected
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize("value", ENTERED)
 def test_an_entered_value_arrives_from_sql_templates_and_typed_json(entered, value):
     query = entered(value, "sql", query="/* it's */ SELECT 'a''REF', 'REF'")["query"]

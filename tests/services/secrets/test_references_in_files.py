@@ -115,6 +115,7 @@ def test_servers_and_their_jobs_refuse_supplied_secrets(tmp_path, monkeypatch, c
     assert secret_store(installed()).missing(entries)
 
 
+@pytest.mark.exhaustive
 def test_a_run_does_not_need_the_secret_of_a_disabled_node(capsys):
     flow = Flow()
     flow.inject(1, once=True).debug(id="out")
@@ -124,6 +125,7 @@ def test_a_run_does_not_need_the_secret_of_a_disabled_node(capsys):
     assert json.loads(capsys.readouterr().out)["msg"]["payload"] == 1
 
 
+@pytest.mark.exhaustive
 def test_a_flow_parameter_fills_a_url_that_is_a_credential():
     flow = Flow()
     flow["tab"].configure(parameters={"CHANNEL": "sales"})

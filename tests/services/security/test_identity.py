@@ -69,6 +69,7 @@ async def test_a_role_that_is_not_asked_for_is_refused_at_either_end(authority, 
         await exchange(server, worker, ("worker",), wanted=("worker",))
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.asyncio
 @pytest.mark.parametrize("case", ["expired", "foreign", "revoked"])
 async def test_who_is_not_valid_is_not_let_in(case, authority, tmp_path):
@@ -146,6 +147,7 @@ async def test_a_certificate_is_renewed_under_a_listener_that_goes_on(authority,
     assert server.curve == curve
 
 
+@pytest.mark.exhaustive
 def test_the_curve_key_belongs_to_the_identity_and_stands_in_its_certificate(authority, tmp_path):
     worker = authority.issue("edge-1", "worker", tmp_path / "edge-1")
     assert zmq.curve_public(worker.curve.secret) == worker.curve.public
@@ -198,6 +200,7 @@ def shake_hands(listener: Identity, caller: Identity) -> None:
     assert all(end.getpeercert() for end in ends)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("own", "own_age_days", "other", "other_age_days", "refusal"),
     [

@@ -81,6 +81,7 @@ def forget(home):
         file.unlink()
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("version", ["this one", "one of before"])
 def test_a_renamed_folder_has_its_jobs_runs_and_revisions(home, version, caplog):
     if version == "one of before":
@@ -97,6 +98,7 @@ def test_a_renamed_folder_has_its_jobs_runs_and_revisions(home, version, caplog)
     revisions.close()
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("version", ["this one", "one of before"])
 def test_a_home_that_was_copied_elsewhere_brings_everything(home, tmp_path, version):
     if version == "one of before":
@@ -106,6 +108,7 @@ def test_a_home_that_was_copied_elsewhere_brings_everything(home, tmp_path, vers
     assert home.names(home.path / "work") == ["morning", "plant"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("version", ["this one", "one of before"])
 def test_a_copied_folder_begins_anew_and_says_so(home, version, caplog):
     if version == "one of before":
@@ -137,6 +140,7 @@ def test_one_of_two_servers_that_start_at_once_gets_the_state(home):
     assert sorted(map(home.names, [plant, copy])) == [[], ["morning", "plant"]]
 
 
+@pytest.mark.exhaustive
 def test_what_fits_but_not_for_certain_is_offered_and_can_be_taken(home, caplog):
     name = name_of_state(home.path / "work")
     shutil.rmtree(home.path / "work")
@@ -162,6 +166,7 @@ def test_state_that_a_server_uses_is_not_taken(home, caplog):
     assert home.names(plant) == ["morning", "plant"]
 
 
+@pytest.mark.exhaustive
 def test_state_whose_place_was_taken_is_set_aside_and_can_be_had_again(home):
     work, other = home.path / "work", home.path / "other"
     other.mkdir()
@@ -179,6 +184,7 @@ def test_state_whose_place_was_taken_is_set_aside_and_can_be_had_again(home):
     assert home.names(other) == ["mill"]
 
 
+@pytest.mark.exhaustive
 def test_revisions_follow_where_the_state_folder_is_named(home, tmp_path):
     """`VGD_STATE_DIR` names one for whichever folder."""
     work, state = home.path / "work", tmp_path / "named"

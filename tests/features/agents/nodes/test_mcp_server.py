@@ -12,6 +12,8 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, RedirectResponse
 from waiting import wait_until
 
+pytestmark = pytest.mark.exhaustive
+
 
 class Guarded:
     """An MCP server that is its own authorization server; only the newest token is good."""

@@ -25,6 +25,7 @@ def test_a_daily_budget_is_new_at_midnight_and_a_monthly_one_is_not():
         check_budgets(ctx, [Budget(tokens=100, period="month")])
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("provider", "reports", "expected"),
     [

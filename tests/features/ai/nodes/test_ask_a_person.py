@@ -29,6 +29,7 @@ def answers(run) -> list:
     return [(msg["payload"], msg["answer"]) for msg in run.messages("out")]
 
 
+@pytest.mark.exhaustive
 def test_each_message_waits_for_its_own_answer():
     with asking().run() as run:
         run.send("ask", "a <b>")
@@ -43,6 +44,7 @@ def test_each_message_waits_for_its_own_answer():
             run.answer(first, "yes")
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("choices", "answer", "reason"),
     [

@@ -51,6 +51,7 @@ def test_words_are_heard_before_the_answer_is_complete(server):
     assert sent[-1]["payload"] == "one two"
 
 
+@pytest.mark.exhaustive
 def test_a_chat_behind_a_streaming_chat_gets_one_question(server):
     flow = ModelFlow(server.url, stream=True)
     flow["node"] >> flow.add("chat", model="model") >> flow.add("debug", id="second")
@@ -62,6 +63,7 @@ def test_a_chat_behind_a_streaming_chat_gets_one_question(server):
     assert "piece" not in answer
 
 
+@pytest.mark.exhaustive
 def test_a_slow_answer_holds_up_no_other_and_can_be_cancelled(server):
     flow = ModelFlow(server.url)
     server.script(Say("never ends", hold=threading.Event()))
@@ -74,6 +76,7 @@ def test_a_slow_answer_holds_up_no_other_and_can_be_cancelled(server):
         assert [msg["payload"] for msg in flow.settled()] == ["quick"]
 
 
+@pytest.mark.exhaustive
 def test_tables_objects_and_text_files_reach_the_model_as_text(server):
     flow = ModelFlow(server.url)
     with flow.run():
@@ -83,6 +86,7 @@ def test_tables_objects_and_text_files_reach_the_model_as_text(server):
         assert flow.ask("Tromsø".encode("utf-8-sig"))["payload"] == "Tromsø"
 
 
+@pytest.mark.exhaustive
 def test_images_go_with_the_question_but_are_not_remembered(server):
     flow = ModelFlow(server.url)
     with flow.run():
@@ -112,6 +116,7 @@ def test_what_is_no_question_is_refused_before_the_model_is_asked(server):
     assert server.requests == []
 
 
+@pytest.mark.exhaustive
 def test_an_answer_at_the_limit_of_tokens_says_so_and_missing_counts_are_estimated(server):
     flow = ModelFlow(server.url, model={"max_tokens": 2})
     server.script(Say("Once upon", finish="length", has_usage=False))
@@ -163,6 +168,7 @@ def test_sessions_are_apart_limited_and_can_be_reset(server):
     assert asked == ["a", "aab", "aabbc", "bbccd", "e", "f", "g"]
 
 
+@pytest.mark.exhaustive
 def test_an_unknown_session_begins_with_the_history_that_the_message_brings(server):
     flow = ModelFlow(server.url)
     history = [{"role": "user", "content": "a"}, {"role": "assistant", "content": "A"}]
@@ -174,6 +180,7 @@ def test_an_unknown_session_begins_with_the_history_that_the_message_brings(serv
     assert "msg.history is" in refused["error"]["message"]
 
 
+@pytest.mark.exhaustive
 def test_the_session_that_has_been_silent_longest_is_forgotten(server, monkeypatch):
     monkeypatch.setattr(_sessions, "MAX_SESSIONS", 2)
     flow = ModelFlow(server.url)
@@ -193,6 +200,7 @@ def test_a_session_outlives_a_restart_and_an_edit(server, tmp_path):
     assert contents(server.requests[1]) == ["Be kind.", "I am Ada", "I am Ada", "Who am I?"]
 
 
+@pytest.mark.exhaustive
 def test_history_gives_way_when_the_context_is_full_but_the_question_cannot(server):
     flow = ModelFlow(server.url)
     server.script("A", "B", OVERFLOW, "C", OVERFLOW)
@@ -207,6 +215,7 @@ def test_history_gives_way_when_the_context_is_full_but_the_question_cannot(serv
     assert "5000 tokens" in error["message"]
 
 
+@pytest.mark.exhaustive
 def test_a_session_continues_after_a_rejection_that_gives_no_reason(server):
     flow = ModelFlow(server.url)
     server.script(*[lambda body: Refuse(400, "No.") if body["messages"][5:] else "ok"] * 40)
@@ -222,6 +231,7 @@ def test_a_session_continues_after_a_rejection_that_gives_no_reason(server):
     assert contents(server.requests[-1]) == ["l"]
 
 
+@pytest.mark.exhaustive
 def test_a_node_catches_up_on_the_turns_that_another_branch_answered(server):
     flow, history = ModelFlow(server.url), []
     with flow.run():
@@ -235,6 +245,7 @@ def test_a_node_catches_up_on_the_turns_that_another_branch_answered(server):
     assert prompts == ["a", "aAbBc", "aAbBcCd"]
 
 
+@pytest.mark.exhaustive
 def test_an_assistant_turn_that_opens_the_history_reaches_the_model(server):
     flow = ModelFlow(server.url)
     with flow.run():

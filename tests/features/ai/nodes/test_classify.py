@@ -29,6 +29,7 @@ def test_categories_that_cannot_be_told_apart_are_a_finding(names):
         ModelFlow("", "classify", categories=[{"name": name} for name in names])
 
 
+@pytest.mark.exhaustive
 def test_unwired_categories_end_a_call_and_are_noted(server, tmp_path, capsys):
     flow = Flow()
     model = flow.chat_model(provider="llamacpp", url=server.url, model="small")
@@ -41,6 +42,7 @@ def test_unwired_categories_end_a_call_and_are_noted(server, tmp_path, capsys):
     assert "unwired outputs: repair, other." in capsys.readouterr().out
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("template", "is_noted"), [("{{text}}", False), ("{{payload}}", True)])
 def test_a_prompt_that_names_columns_needs_only_one_output(tmp_path, capsys, template, is_noted):
     flow = Flow()

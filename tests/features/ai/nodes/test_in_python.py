@@ -42,6 +42,7 @@ def chain(flow, node):
     return flow
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("is_typed", [False, True])
 def test_plain_functions_are_tools_with_the_schema_of_their_signature(server, is_typed):
     flow = Flow()
@@ -78,6 +79,7 @@ def test_the_field_names_of_other_libraries_are_not_ignored():
     assert KEY not in str(refusal.value)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("secret", [{"key": KEY}, {"credentials": {"key": KEY}}])
 def test_a_key_goes_to_the_secrets_and_into_no_file(secret, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
@@ -109,6 +111,7 @@ def without_extra(monkeypatch, tmp_path):
         monkeypatch.setitem(sys.modules, module, None)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("type", ["chat", "answer"])
 def test_without_the_extra_a_chat_says_at_once_what_did_not_start(without_extra, server, type):
     flow = Flow()

@@ -111,6 +111,7 @@ STEPS = {
 }
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(("type", "fields"), STEPS.values(), ids=STEPS)
 def test_a_result_belongs_to_its_call_whatever_its_id(type, fields):
     with refunds(type, **fields).run() as run:
@@ -122,6 +123,7 @@ def test_a_result_belongs_to_its_call_whatever_its_id(type, fields):
         assert errors(run) == []
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("type", "fields"),
     [
@@ -142,6 +144,7 @@ def test_an_error_fails_only_the_thread_of_its_call(type, fields):
         assert statuses == {"A": "failed", "B": "waiting"}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("type", "fields"),
     [
@@ -183,6 +186,7 @@ await asyncio.wait_for(asyncio.shield(task), 0 if msg["payload"] == "A" else Non
 DELAY = {"timeout": "1", "timeoutUnits": "hours"}
 
 
+@pytest.mark.exhaustive
 def test_a_delay_releases_each_message_into_its_own_thread_or_none():
     with refunds("delay", **DELAY).run() as run:
         begin(run, "A", "B", "canceled")
@@ -191,6 +195,7 @@ def test_a_delay_releases_each_message_into_its_own_thread_or_none():
         assert asked(run) == [*OWN, ("C", "C")]
 
 
+@pytest.mark.exhaustive
 def test_the_output_of_a_timer_goes_to_the_only_open_step():
     code = f"""import asyncio, contextvars
 def fire():
@@ -203,6 +208,7 @@ asyncio.get_running_loop().call_soon(fire, context=contextvars.Context())
         assert asked(run) == [("A", "tick")]
 
 
+@pytest.mark.exhaustive
 def test_messages_that_a_hook_replaces_stay_in_their_threads():
     def replace(event):
         event.msg = dict(event.msg)
@@ -220,6 +226,7 @@ SLOW_STEPS = [
 ]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("stored_steps", [False, True], ids=["today", "as earlier versions stored"])
 @pytest.mark.parametrize("folder_name", ["live", "killed"])
 @pytest.mark.parametrize(("type", "fields"), SLOW_STEPS)
@@ -244,6 +251,7 @@ def test_a_resumed_step_runs_once(type, fields, folder_name, stored_steps, tmp_p
         assert [each.text for each in run.logs() if each.level != "info"] == []
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("is_tracked", [False, True])
 def test_a_delay_step_does_not_also_restore_its_messages(is_tracked, tmp_path):
     flow = refunds("delay", asks=False, **DELAY)
@@ -258,6 +266,7 @@ def test_a_delay_step_does_not_also_restore_its_messages(is_tracked, tmp_path):
         assert sorted(run.values("out")) == ["A", "B"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("edited", [["slow"], ["graph"], ["slow", "graph"]], ids=" and ".join)
 def test_a_redeploy_repeats_an_interrupted_step_in_its_thread(edited):
     flow = refunds(code=WAIT + "return msg")
@@ -272,6 +281,7 @@ def test_a_redeploy_repeats_an_interrupted_step_in_its_thread(edited):
         assert errors(run) == []
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("is_tracked", [False, True])
 def test_a_waiting_thread_ignores_its_own_input_and_refuses_a_new_one(is_tracked):
     with refunds(code=WAIT + "return msg").run() as run:
@@ -290,6 +300,7 @@ def test_a_waiting_thread_ignores_its_own_input_and_refuses_a_new_one(is_tracked
         assert "is waiting for an answer" in error
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("thread", [{}, {"thread": "t"}])
 def test_only_a_repeat_of_a_successful_input_counts_as_handled(thread):
     with refunds(code="assert msg['payload']\nreturn msg", asks=False).run() as run:
@@ -300,6 +311,7 @@ def test_only_a_repeat_of_a_successful_input_counts_as_handled(thread):
         assert (run.values("out"), len(errors(run))) == ([1, 2], 2)
 
 
+@pytest.mark.exhaustive
 def test_a_loop_around_a_graph_may_return_the_same_message():
     flow = refunds(code="return msg", asks=False)
     again = "state['n'] = state.get('n', 0) + 1\nreturn msg if state['n'] < 3 else None"
@@ -328,6 +340,7 @@ def test_a_result_that_has_left_a_finished_thread_survives_a_crash(tmp_path):
         assert run.values("end") == ["A"]
 
 
+@pytest.mark.exhaustive
 def test_agents_and_sql_steps_of_several_threads_keep_their_data(tmp_path):
     names = list("ABCDEF")
     with closing(sqlite3.connect("t.db")) as database, ModelServer() as server:

@@ -42,6 +42,7 @@ def test_a_model_is_shown_its_mistake_once(server):
     assert "nights: 'two' is not of type 'integer'" in server.requests[1]["messages"][-1]["content"]
 
 
+@pytest.mark.exhaustive
 def test_answers_that_are_no_json_fail_and_are_not_cached(server):
     flow = booking(server, cache_s=60)
     server.script("No.", '{"nights": NaN}', Say('{"city": "Os', finish="length"), GOOD)
@@ -53,6 +54,7 @@ def test_answers_that_are_no_json_fail_and_are_not_cached(server):
     assert good["payload"]["city"] == "Oslo"
 
 
+@pytest.mark.exhaustive
 def test_a_json_schema_describes_nested_objects(server):
     schema = {"type": "object", "properties": {"trip": {"required": ["city"]}}}
     flow = ModelFlow(server.url, "structured output", json_schema=json.dumps(schema))

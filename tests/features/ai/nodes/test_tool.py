@@ -56,6 +56,7 @@ def test_rows_are_the_schema_and_the_payload_is_the_arguments(server):
     assert record["result"] == {"The_weather": "Oslo"}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("run_in", ["loop", "thread"])
 def test_without_rows_a_function_gives_the_parameters_that_its_form_leaves_open(server, run_in):
     flow = with_function(server, add)
@@ -66,6 +67,7 @@ def test_without_rows_a_function_gives_the_parameters_that_its_form_leaves_open(
     assert record["result"] == "42 kg"
 
 
+@pytest.mark.exhaustive
 def test_rows_that_are_named_like_a_functions_parameters_describe_them(server):
     flow = ModelFlow(server.url, "agent")
     rows = [{"name": name, "type": "number", "description": "Kilograms."} for name in "ab"]
@@ -75,6 +77,7 @@ def test_rows_that_are_named_like_a_functions_parameters_describe_them(server):
     assert record["result"] == "2.5 "
 
 
+@pytest.mark.exhaustive
 def test_an_agent_in_a_subflow_calls_the_tool_of_its_own_instance(server):
     flow = ModelFlow(server.url)
     ports = {"in": [{"wires": [{"id": "inner"}]}], "out": [{"wires": [{"id": "inner", "port": 0}]}]}
@@ -90,6 +93,7 @@ def test_an_agent_in_a_subflow_calls_the_tool_of_its_own_instance(server):
     assert called(server, flow, Call("ping"))[1]["result"] == {}
 
 
+@pytest.mark.exhaustive
 def test_a_typed_dict_gives_several_parameters(server):
     told, record = called(
         server, with_function(server, fare), Call("fare", city="Oslo", mode="air")
@@ -99,6 +103,7 @@ def test_a_typed_dict_gives_several_parameters(server):
     assert record["result"] == "4 NOK by air"
 
 
+@pytest.mark.exhaustive
 def test_without_a_function_the_type_of_the_port_is_the_parameter(server):
     flow = ModelFlow(server.url, "agent")
     flow.add_tool("yaml", name="parse")
@@ -107,6 +112,7 @@ def test_without_a_function_the_type_of_the_port_is_the_parameter(server):
     assert record["result"] == {"a": 1}
 
 
+@pytest.mark.exhaustive
 def test_an_error_that_a_catch_node_takes_can_still_be_answered(server):
     def broken(msg):
         raise ValueError("no data")
@@ -118,6 +124,7 @@ def test_an_error_that_a_catch_node_takes_can_still_be_answered(server):
     assert "sorry: ValueError: no data" in called(server, flow, Call("look"))[1]["result"]
 
 
+@pytest.mark.exhaustive
 def test_an_error_that_a_catch_node_only_shows_ends_the_call(server):
     def broken(msg):
         raise ValueError("no data")
@@ -137,6 +144,7 @@ def test_a_tool_that_never_answers_times_out(server):
     assert "no response within 0.01 s" in called(server, flow, Call("look"))[1]["error"]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("tools", "text"),
     [
@@ -155,6 +163,7 @@ def test_tools_that_cannot_work_are_reported_before_the_first_question(server, t
         assert text in run.logs()[0].text
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("function", "call"),
     [(fare, Call("fare", city="Oslo", mode="air")), (add, Call("add", a=1, b=2, unit="m"))],

@@ -123,6 +123,7 @@ def test_an_answer_that_is_rejected_twice_fails_its_row(server, define):
     assert "the total is below the net amount" in row["error"]
 
 
+@pytest.mark.exhaustive
 def test_a_single_message_is_validated_too(server, define):
     flow = vgd.Flow()
     model = flow.chat_model("test", url=server.url)
@@ -130,6 +131,7 @@ def test_a_single_message_is_validated_too(server, define):
     assert flow.call("An invoice")["payload"]["currency"] == "EUR"
 
 
+@pytest.mark.exhaustive
 def test_cached_answers_go_through_todays_validators(server, define):
     def currency(code, *, validate=True):
         return step_for(server, define(code), validate=validate).output()[0]["currency"]
@@ -142,6 +144,7 @@ def test_cached_answers_go_through_todays_validators(server, define):
     assert currency(CLASSES, validate=False) == "eur"
 
 
+@pytest.mark.exhaustive
 def test_an_unexpected_error_in_a_validator_stops_the_step(server, define):
     server.script(json.dumps(GOOD | {"address": {"city": "Oslo", "country": "norway"}}))
     with pytest.raises(FlowError, match="A validator failed with KeyError: 'norway'"):
@@ -194,6 +197,7 @@ def test_validators_that_cannot_be_stored_are_refused(server, define):
         step_for(server, kind)
 
 
+@pytest.mark.exhaustive
 def test_another_class_does_not_keep_the_earlier_validators(server, define):
     class Note(BaseModel):
         summary: str

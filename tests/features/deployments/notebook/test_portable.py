@@ -41,6 +41,7 @@ async def stream(msg: dict[str, Any]) -> AsyncIterator[dict[str, Any]]:
         yield {"payload": each}
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("function", "fields", "results"),
     [

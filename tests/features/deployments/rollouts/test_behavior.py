@@ -16,6 +16,7 @@ from vgd_kernel.features.deployments.rollouts.terminal_nodes import End, ends_of
 from vgd_kernel.toolkit.distribution.placement import Placement
 
 
+@pytest.mark.exhaustive_after(5)
 @pytest.mark.parametrize("strategy", ["canary", "judged", "ab"])
 @pytest.mark.parametrize("fault", FAULTS)
 def test_a_faulty_revision_is_rolled_back_or_held(strategy, fault):
@@ -26,6 +27,7 @@ def test_a_faulty_revision_is_rolled_back_or_held(strategy, fault):
     assert (course.phase == "waiting", course.share) == (is_held, 0)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("fault", ["500", "404", "drops all", "wrong branch", "raises"])
 def test_with_little_traffic_a_canary_that_always_fails_gets_no_larger_share(fault):
     rng = random.Random(2)
@@ -34,6 +36,7 @@ def test_with_little_traffic_a_canary_that_always_fails_gets_no_larger_share(fau
         assert (course.stage, course.ruling == "passed") == (0, False)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("seed", [5, 8, 23, 31])
 def test_a_bad_moment_of_the_old_revision_does_not_excuse_dropping_half(seed):
     rng = random.Random(seed)
@@ -57,6 +60,7 @@ def judge_in_place(before, slices):
     return course
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("before", [50, 120])
 @pytest.mark.parametrize(("every", "is_lossy"), [(2, True), (20, False)])
 def test_dropping_half_of_one_message_a_second_is_conclusive(before, every, is_lossy):
@@ -64,6 +68,7 @@ def test_dropping_half_of_one_message_a_second_is_conclusive(before, every, is_l
     assert (course.ruling == "rolled back", course.judged_s <= 120) == (is_lossy, True)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "slices",
     [
@@ -95,6 +100,7 @@ def play(old, new, *, past=(), looks=40, end=None, **plan):
     return course
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("before", [0, 3])
 @pytest.mark.parametrize(
     ("new", "ruling"),
@@ -138,12 +144,14 @@ def test_fewer_errors_and_fewer_server_errors_are_no_reason_to_hold_a_canary():
     assert play(old, counts(100, 100)).ruling == "passed"
 
 
+@pytest.mark.exhaustive
 def test_a_share_that_only_moved_with_its_keys_is_no_change():
     past = [counts(10_000, 9000)]
     assert play(counts(900, 900), counts(100, 0), past=past, key="topic").ruling == "passed"
     assert play(counts(900, 810), counts(100, 0), past=past, key="topic").held_for
 
 
+@pytest.mark.exhaustive
 def test_an_end_behind_a_batch_may_differ_but_not_stay_silent():
     end = {"aggregates": True}
     assert play(counts(900, 1), counts(100, 1), end=end).ruling == "passed"

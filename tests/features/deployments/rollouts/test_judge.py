@@ -38,6 +38,7 @@ def test_at_most_one_in_a_hundred_rollouts_without_a_difference_is_rolled_back(s
     assert [course.ruling for course in courses].count("passed") > 65
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("strategy", ["canary", "judged"])
 def test_ten_times_the_errors_are_found_within_fifteen_seconds(strategy):
     rng = random.Random(2)

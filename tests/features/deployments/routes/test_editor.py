@@ -56,6 +56,7 @@ async def test_a_secret_typed_in_a_copied_file_leaves_the_original_alone(call, s
     assert {each["node"] for each in (await call("GET", "/secrets"))["secrets"]} == {"n", place}
 
 
+@pytest.mark.exhaustive
 async def test_a_copy_of_a_node_gets_its_secrets_where_notebooks_and_deployments_run(call, state):
     ask = "/editor/{question}"
     values = {"node": "n", "type": "http request", "values": {"password": SECRET}}
@@ -69,6 +70,7 @@ async def test_a_copy_of_a_node_gets_its_secrets_where_notebooks_and_deployments
     assert kept == [{"node": node, "names": ["password"]} for node in ("m", "n")]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("question", "body"),
     [

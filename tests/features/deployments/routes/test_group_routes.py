@@ -5,11 +5,14 @@ import io
 import json
 from functools import partial
 
+import pytest
 import rest_server
 
 from vgd_kernel import Flow
 from vgd_kernel.features.deployments.notebook import base_deployment, commands, flow_methods
 from vgd_kernel.services.client import Client
+
+pytestmark = pytest.mark.exhaustive
 
 NAME = "/deployments/{name}"
 

@@ -34,6 +34,7 @@ async def first_debug_value(socket):
                 return event["value"]
 
 
+@pytest.mark.exhaustive
 async def test_nan_is_null_unless_the_marked_form_is_requested(call, deploy, jp_ws_fetch):
     async def open_stream(query):
         return await jp_ws_fetch("vgd", "api", "deployments", "d", "stream", params=query)

@@ -1,6 +1,7 @@
 """What the Kubernetes operator asks of a server: certificates, moves, and its revisions."""
 
 import httpx
+import pytest
 
 from vgd_kernel.features.deployments.trust import Trust
 from vgd_kernel.features.kubernetes.operator.document import deployment_request
@@ -31,6 +32,7 @@ async def test_certificates_of_workers_are_signed_listed_and_revoked(call, keepe
     assert (await call("GET", CERTIFICATES))["workers"] == ["b"]
 
 
+@pytest.mark.exhaustive
 async def test_only_a_copy_that_there_is_can_be_moved(call, echo):
     move = "/deployments/{name}/move"
     await call("POST", move, name="echo", body={"replica": 0}, expect=404)

@@ -81,6 +81,7 @@ async def test_a_ticket_opens_one_path_with_its_websockets_and_nothing_else(
     assert tickets.get(tickets.issue("key", "/plant", pytest.fail)) is None
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "body",
     [

@@ -3,6 +3,7 @@
 import asyncio
 import json
 
+import pytest
 from vgd_server import people
 
 from vgd_kernel import Deployment
@@ -50,6 +51,7 @@ async def test_a_rollout_is_begun_refuses_another_and_is_ended_by_a_person(
     await call("PUT", NAME, name="plant", body={"flow": echo, "rollout": "soon"}, expect=400)
 
 
+@pytest.mark.exhaustive
 async def test_a_stage_runs_with_its_own_values_and_secrets(call, vgd, place, monkeypatch, capsys):
     body = {"flow": STAGED, "environment": {"HOST": "test.example"}}
     await call("PUT", NAME, name="plant", body=body, expect=201)

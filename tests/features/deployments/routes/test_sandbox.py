@@ -18,6 +18,7 @@ FLOW = [
 ]
 
 
+@pytest.mark.exhaustive
 async def test_the_reach_of_a_flow_names_what_its_sandbox_lacks(call, jp_root_dir):
     (jp_root_dir / "sales").mkdir()
     body = {"flow": FLOW, "folder": "sales"}

@@ -113,6 +113,7 @@ async def test_frames_show_counts_and_messages_and_commands_are_carried_out(open
     stream.socket.close()
 
 
+@pytest.mark.exhaustive
 async def test_a_question_is_answered_by_the_run_on_the_worker(open_stream):
     stream = await open_stream()
     await stream.find(is_live("out"))
@@ -124,6 +125,7 @@ async def test_a_question_is_answered_by_the_run_on_the_worker(open_stream):
     stream.socket.close()
 
 
+@pytest.mark.exhaustive
 async def test_what_cannot_be_done_is_said_and_the_stream_goes_on(open_stream):
     stream = await open_stream()
     await stream.find(is_live("out"))
@@ -138,6 +140,7 @@ async def test_what_cannot_be_done_is_said_and_the_stream_goes_on(open_stream):
     stream.socket.close()
 
 
+@pytest.mark.exhaustive
 async def test_a_stream_of_nothing_is_not_opened(keeper, jp_ws_fetch):
     with pytest.raises(HTTPClientError, match="404"):
         await jp_ws_fetch("vgd", "api", "deployments", "nothing", "stream")

@@ -49,6 +49,7 @@ async def test_an_upgrade_is_checked_recorded_and_audited(call, vgd, keeper, tmp
     assert upgrade["sha256"] in json.dumps(await call("GET", "/audit"))
 
 
+@pytest.mark.exhaustive
 @pytest.mark.defaults("upgrades")
 async def test_an_upgrade_of_only_offline_devices_awaits_them(vgd, tmp_path, monkeypatch):
     away = {"name": "away", "version": "1", "labels": {}}

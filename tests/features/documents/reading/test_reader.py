@@ -134,6 +134,7 @@ def test_excel_is_cited_by_sheet_and_row():
     ]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-be", "utf-32", "cp1252"])
 def test_a_text_is_the_same_in_every_encoding(encoding):
     text = "Die Größe der Düse: 5 €.\r\nCafé"
@@ -147,6 +148,7 @@ def test_an_encoding_that_was_guessed_is_named():
     ]
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("name", "data", "reason"),
     [

@@ -51,6 +51,7 @@ def builds(monkeypatch):
     return sizes
 
 
+@pytest.mark.exhaustive
 def test_the_statements_of_sqlite_vec_run_as_they_are(store):
     vectors = np.random.default_rng(0).standard_normal((3, 768))
     store.execute(
@@ -117,6 +118,7 @@ def test_a_repeated_text_cites_each_place_that_passes_the_filter(store):
     assert passage["metadata"]["source"] == "globex.md"
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("where", "expected"),
     [
@@ -148,6 +150,7 @@ def test_filters_choose_by_metadata_in_every_mode(store, where, expected):
         assert "".join(sorted(each["citation"] for each in passages)) == expected
 
 
+@pytest.mark.exhaustive
 def test_a_filter_that_is_none_or_too_large_is_refused(store):
     store.add(rows(0, 1))
     deep = {}
@@ -167,6 +170,7 @@ def test_a_filter_that_is_none_or_too_large_is_refused(store):
             store.search(VECTORS[0], where=where)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("question", ['"row', "row* OR NEAR(", "text: row -x ^\0", "row \ud83d"])
 def test_a_question_is_never_syntax(store, question):
     store.add(rows(0, 1))
@@ -183,6 +187,7 @@ def test_a_wrong_dimension_is_named_and_nothing_is_written(store):
     assert store.collections() == {"documents": 2}
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("vector", [[], [0, 0], [1, float("nan")], [1e99], [[1]], ["a"], b"abc"])
 def test_what_is_no_vector_is_refused(store, vector):
     with pytest.raises(FlowError, match="finite numbers that are not all zero"):
@@ -198,6 +203,7 @@ def test_collections_are_apart_and_a_missing_one_names_the_others(store):
         store.search([1], collection="b")
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("where", "among"),
     [(None, range(2000)), ({"odd": 1}, range(1, 2000, 2)), ({"n": {"$lt": 20}}, range(20))],
@@ -211,6 +217,7 @@ def test_a_large_collection_finds_the_true_neighbours(store, builds, where, amon
     assert np.mean(hits) >= 9.9
 
 
+@pytest.mark.exhaustive
 def test_the_side_index_follows_other_writers_and_goes_when_the_collection_shrinks(
     store, builds, tmp_path
 ):
@@ -231,6 +238,7 @@ def test_the_side_index_follows_other_writers_and_goes_when_the_collection_shrin
     assert list(tmp_path.glob("*.index")) == []
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("harm", ["none", "missing", "torn", "flipped", "foreign"])
 def test_a_side_index_that_cannot_be_trusted_is_rebuilt(tmp_path, builds, harm):
     for name, start in (("v.db", 0), ("other.db", 1000)):
@@ -251,6 +259,7 @@ def test_a_side_index_that_cannot_be_trusted_is_rebuilt(tmp_path, builds, harm):
     assert len(builds) == (2 if harm == "none" else 3)
 
 
+@pytest.mark.exhaustive
 def test_a_damaged_vec0_table_is_rebuilt(store):
     store.add(rows(0, 20))
     store.search(VECTORS[0])
@@ -260,6 +269,7 @@ def test_a_damaged_vec0_table_is_rebuilt(store):
     assert store.execute("SELECT count(*) FROM vgd_vec_1_vector_chunks00") == [(1,)]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("start", [0, 16384])
 def test_a_damaged_database_is_named_and_a_copy_is_kept(tmp_path, start):
     file = tmp_path / "v.db"

@@ -203,6 +203,7 @@ async def test_flows_have_their_own_files_and_one_file_has_one_user(plant):
             await twin.shows("box", "is in use by another flow")
 
 
+@pytest.mark.exhaustive
 async def test_the_log_names_the_cause_of_an_outage_once(plant, sink):
     async with plant(outbox(), sink) as flow:
         records = []

@@ -56,6 +56,7 @@ async def test_sql_takes_values_as_parameters_only(use):
     assert await use("sql", params={"part": part}, sql=query) == [{"part": part, "n": 3}]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("row", "text"),
     [
@@ -74,6 +75,7 @@ async def test_a_row_that_does_not_fit_is_an_error_and_none_beside_it_is_written
     assert await use("read") == []
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("sql", "text"),
     [

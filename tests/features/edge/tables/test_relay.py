@@ -43,6 +43,7 @@ def site(tmp_path, monkeypatch):
         tables.close()
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("lost_at", [0, 1, 3])
 async def test_devices_converge_in_pages_and_then_fall_silent(site, lost_at):
     site.lost_at = lost_at

@@ -113,6 +113,7 @@ def test_a_delete_takes_what_was_written_before_it(pair):
     assert a.log() == b.log() == [("deleted", "count", 2)]
 
 
+@pytest.mark.exhaustive
 def test_a_write_after_a_delete_brings_the_row_back_without_the_older_values(pair):
     a, b = pair
     b.delete()
@@ -122,6 +123,7 @@ def test_a_write_after_a_delete_brings_the_row_back_without_the_older_values(pai
     assert a.log() == b.log() == [("revived", "note", "new")]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("off_s", [600, 50 * 365 * 86400, -START_S])
 def test_a_wrong_clock_never_beats_a_write_that_knew_of_its_value(machine, off_s):
     a, b = machine("a"), machine("b", off_s)
@@ -132,6 +134,7 @@ def test_a_wrong_clock_never_beats_a_write_that_knew_of_its_value(machine, off_s
     assert a.log() == []
 
 
+@pytest.mark.exhaustive
 @pytest.mark.asyncio
 async def test_apart_a_clock_ten_minutes_ahead_wins_and_that_is_reported(machine):
     a, fast = machine("a"), machine("fast", 600)
@@ -162,6 +165,7 @@ async def test_tables_with_different_keys_are_left_alone_and_named(machine):
     assert "has the key (id: text) on b but (part: text) here" in syncing.problems()[-1]
 
 
+@pytest.mark.exhaustive
 def test_a_column_passes_through_a_machine_without_it_and_shows_there_once_it_is_added(machine):
     wider = Schema.parse("stock", "count: integer, tags: json", "part")
     a, old, c = machine("a", schema=wider), machine("old"), machine("c", schema=wider)
@@ -172,6 +176,7 @@ def test_a_column_passes_through_a_machine_without_it_and_shows_there_once_it_is
     assert c.rows(wider) == old.rows(wider) == [{"part": "bolt", "count": 2, "tags": ["m8"]}]
 
 
+@pytest.mark.exhaustive
 def test_what_another_program_writes_into_the_file_is_handed_on(pair):
     a, b = pair
     with closing(sqlite3.connect(a.tables.path, isolation_level=None)) as connection:
@@ -203,6 +208,7 @@ def test_a_full_disk_changes_nothing_and_the_rows_come_when_there_is_room(pair):
     assert a.rows() == b.rows()
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("seed", range(4))
 def test_random_histories_of_files_end_equal(machine, monkeypatch, seed):
     monkeypatch.setattr(replica, "ROWS_PER_ANSWER", 2)
@@ -226,6 +232,7 @@ def test_random_histories_of_files_end_equal(machine, monkeypatch, seed):
     assert a.tables.conflicts() == b.tables.conflicts() == c.tables.conflicts() != []
 
 
+@pytest.mark.exhaustive
 def test_in_any_history_a_row_ends_with_the_last_value_of_each_column_after_the_last_delete():
     for seed in range(300):
         rng = random.Random(seed)

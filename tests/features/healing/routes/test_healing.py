@@ -73,6 +73,7 @@ async def test_incidents_actions_rules_and_messages_over_rest(call, failing):
     await call("PUT", "/healing/rules", body=rule | {"flow": "none"}, expect=404)
 
 
+@pytest.mark.exhaustive
 async def test_the_status_mentions_dead_letters_only_while_there_are_some(failing):
     platform = await failing("{")
     queues = platform.healing.quarantine
@@ -91,6 +92,7 @@ async def test_the_status_mentions_dead_letters_only_while_there_are_some(failin
     assert status()["incidents"] == 1
 
 
+@pytest.mark.exhaustive
 async def test_the_list_of_deployments_counts_dead_letters_instead_of_quoting_the_first(failing):
     platform = await failing("{", "[")
     deployments = platform.deployments
@@ -103,6 +105,7 @@ async def test_the_list_of_deployments_counts_dead_letters_instead_of_quoting_th
     assert overview_now(quiet, deployments.all(), alerts)["flows"][0]["reason"] == "It is slow."
 
 
+@pytest.mark.exhaustive
 async def test_the_command_and_python_show_and_mend_the_same(
     failing, jp_serverapp, jp_http_port, jp_base_url, capsys, monkeypatch
 ):

@@ -48,6 +48,7 @@ def test_a_new_hub_is_private_confines_code_and_names_neither_its_path_nor_peopl
     assert not any("users" in role for role in configuration(hub).JupyterHub.load_roles)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.starts("sh")
 def test_a_terminal_finds_vgd_after_its_profile_has_reset_the_path(hub):
     (hub / ".bash_profile").write_text("PATH=/usr/bin:/bin\n")
@@ -59,6 +60,7 @@ def test_a_terminal_finds_vgd_after_its_profile_has_reset_the_path(hub):
     assert f"{Path(sys.executable).parent}:/usr/bin:/bin" in printed.splitlines()
 
 
+@pytest.mark.exhaustive
 def test_a_log_in_of_the_administrators_choice_takes_the_place_of_the_shared_password(hub):
     file = hub / "jupyterhub_config.py"
     own = 'c.JupyterHub.authenticator_class = "pam"\n'
@@ -70,6 +72,7 @@ def test_a_log_in_of_the_administrators_choice_takes_the_place_of_the_shared_pas
     assert with_it == ["vgd-admin", "vgd-admin-page"]
 
 
+@pytest.mark.exhaustive
 def test_the_openid_configuration_of_the_guide_loads_and_assigns_roles(hub):
     cells = json.loads((hub / "guide/5_administration/3_go_live.ipynb").read_bytes())["cells"]
     text = "".join(line for cell in cells for line in cell["source"])
@@ -83,6 +86,7 @@ def test_the_openid_configuration_of_the_guide_loads_and_assigns_roles(hub):
     assert roles == ["vgd-viewer"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("path", "line", "address"),
     [
@@ -105,6 +109,7 @@ def test_a_path_or_a_port_keeps_the_listening_address(hub, monkeypatch, path, li
     assert c.Spawner.environment["VGD_HUB_SERVICE"].endswith(f"{app.base_url}services/vgd/")
 
 
+@pytest.mark.exhaustive
 def test_a_base_url_that_comes_too_late_or_contradicts_the_address_is_refused(
     hub, capsys, monkeypatch
 ):
@@ -156,6 +161,7 @@ def test_the_documented_installation_has_the_extras_that_the_guide_names():
     assert "tables" in named(str(extras["hub"]))
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("command", "advice"),
     [

@@ -27,6 +27,7 @@ def test_in_a_hub_the_nearer_name_wins_and_a_space_can_only_ask_for_less():
     ]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("name", "fields", "text"),
     [
@@ -91,6 +92,7 @@ def test_a_budget_holds_busy_processes_to_their_cores_by_short_pauses(cores, bus
     assert cpu_s / (ticks * TICK_S) == pytest.approx(min(cores, busy), rel=0.02)
 
 
+@pytest.mark.exhaustive
 def test_a_month_is_the_sum_and_the_peak_of_its_days(tmp_path):
     ledger = Ledger(tmp_path / "usage.sqlite")
     for day, peak in (("2026-10-31", 9), ("2026-11-01", 3), ("2026-11-01", 1), ("2026-11-30", 2)):

@@ -73,6 +73,7 @@ def server(monkeypatch):
     return server
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize(
     ("arguments", "trigger"),
     [
@@ -99,6 +100,7 @@ def test_a_job_is_added_with_its_trigger(server, arguments, trigger):
     assert fields["trigger"] == trigger
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "arguments",
     [
@@ -148,6 +150,7 @@ def test_parameters_are_json_or_text_and_fields_have_units(server):
     assert (fields["placement"], fields["keep"]) == ({"labels": {"site": "x"}}, {"runs": 5})
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize(
     ("typed", "value"),
     [

@@ -61,6 +61,7 @@ async def test_a_failed_day_is_stale_until_a_refresh_has_run_it(warehouse):
     assert warehouse.outdated() == {}
 
 
+@pytest.mark.exhaustive
 async def test_a_day_that_fails_again_does_not_block_the_other_days(warehouse):
     await add_load(warehouse)
     await nights(warehouse, failing=[FIRST, THIRD])
@@ -73,6 +74,7 @@ async def test_a_day_that_fails_again_does_not_block_the_other_days(warehouse):
     assert warehouse.outdated() == {}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("options", [{"mode": "replace"}, {"has_watermark": True}])
 async def test_a_load_that_replaces_or_has_a_watermark_heals_with_a_success(warehouse, options):
     await add_load(warehouse, **options)
@@ -81,6 +83,7 @@ async def test_a_load_that_replaces_or_has_a_watermark_heals_with_a_success(ware
     assert warehouse.outdated() == {}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("code", "outdated"), [("region", {}), ("os.environ['VGD_DUE_TIME']", {"load": "failed"})]
 )
@@ -92,6 +95,7 @@ async def test_a_failed_day_counts_only_if_the_code_uses_the_due_time(warehouse,
     assert warehouse.outdated() == outdated
 
 
+@pytest.mark.exhaustive
 async def test_a_failed_day_no_longer_counts_once_another_job_has_replaced_the_table(warehouse):
     await add_load(warehouse)
     await warehouse.add("rebuild", writes="load")
@@ -114,6 +118,7 @@ async def test_a_corrected_file_of_an_earlier_day_is_loaded_again(warehouse):
     assert warehouse.outdated() == {}
 
 
+@pytest.mark.exhaustive
 async def test_an_archived_or_restored_file_is_no_change(warehouse):
     await add_load(warehouse)
     await nights(warehouse)
@@ -123,6 +128,7 @@ async def test_an_archived_or_restored_file_is_no_change(warehouse):
     assert warehouse.outdated() == {}
 
 
+@pytest.mark.exhaustive
 async def test_a_file_that_several_days_read_counts_in_the_version_that_was_read_last(warehouse):
     await add_load(warehouse, cut=7)
     for number, day in enumerate(DAYS):
@@ -131,6 +137,7 @@ async def test_a_file_that_several_days_read_counts_in_the_version_that_was_read
     assert warehouse.outdated() == {}
 
 
+@pytest.mark.exhaustive
 async def test_only_the_files_of_the_newest_days_are_remembered(warehouse, monkeypatch):
     monkeypatch.setattr(records, "MAX_DAYS", 2)
     await add_load(warehouse)
@@ -159,6 +166,7 @@ async def test_a_job_that_waits_for_a_parent_outside_the_plan_needs_confirmation
     assert (await warehouse.refresh(confirm="mart")).state == "succeeded"
 
 
+@pytest.mark.exhaustive
 async def test_a_parent_that_the_plan_runs_ends_the_wait_only_up_to_that_day(warehouse):
     await add_shop(warehouse)
     warehouse.failing = {"payments"}
@@ -170,6 +178,7 @@ async def test_a_parent_that_the_plan_runs_ends_the_wait_only_up_to_that_day(war
     ]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("has_run_since", [False, True])
 async def test_a_refresh_reruns_the_days_of_older_steps_and_those_after(warehouse, has_run_since):
     await add_load(warehouse)
@@ -185,6 +194,7 @@ async def test_a_refresh_reruns_the_days_of_older_steps_and_those_after(warehous
     assert (warehouse.ran, warehouse.outdated()) == ([("load", day) for day in DAYS], {})
 
 
+@pytest.mark.exhaustive
 async def test_each_hour_of_older_steps_runs_again(warehouse):
     hourly = NIGHTLY | {"cron": "0 2,14 * * *", "parameter": "day"}
     await warehouse.add("load", writes="load", mode="upsert", trigger=hourly)
@@ -195,6 +205,7 @@ async def test_each_hour_of_older_steps_runs_again(warehouse):
     assert (warehouse.ran, warehouse.outdated()) == ([("load", FIRST)] * 2, {})
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("remedy", ["clear", "replace"])
 async def test_appended_days_of_older_steps_are_unknown(warehouse, remedy):
     await add_load(warehouse, mode="append")
@@ -216,6 +227,7 @@ async def test_appended_days_of_older_steps_are_unknown(warehouse, remedy):
     assert warehouse.outdated() == {}
 
 
+@pytest.mark.exhaustive
 async def test_forgotten_days_of_older_steps_are_unknown(warehouse, monkeypatch):
     monkeypatch.setattr(records, "MAX_DAYS", 2)
     await add_load(warehouse)
@@ -268,6 +280,7 @@ async def test_an_increment_that_is_appended_again_after_a_caught_error_is_marke
     assert warehouse.outdated() == {"load": "doubled"}
 
 
+@pytest.mark.exhaustive
 async def test_a_refresh_appends_a_day_again_to_a_table_that_it_replaces(shop):
     await shop.add("extra", writes="mart", mode="append", trigger=NIGHTLY)
     await shop.go("extra orders", FIRST)

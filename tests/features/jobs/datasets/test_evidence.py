@@ -41,6 +41,7 @@ async def test_an_edited_job_is_stale_until_it_has_run_again(shop):
     assert shop.outdated() == {}, "a caller's value is no change"
 
 
+@pytest.mark.exhaustive
 async def test_a_result_that_an_edited_job_no_longer_writes_is_not_refreshed_forever(shop):
     shop.edit("summary", source="renamed = True")
     shop.functions["summary"] = lambda work: work.write("renamed")
@@ -83,6 +84,7 @@ async def test_only_what_affects_results_is_in_a_revision(store, root):
     assert revision_of(Job(id="a", created=0, target="a.ipynb"), store, root) != first
 
 
+@pytest.mark.exhaustive
 async def test_canceled_days_are_stale_until_one_refresh_has_run_them(warehouse):
     await warehouse.add("load", writes="raw", mode="upsert", trigger=DAILY)
     await warehouse.add("mart", reads="raw", writes="mart", mode="upsert", after="load")
@@ -99,6 +101,7 @@ async def test_canceled_days_are_stale_until_one_refresh_has_run_them(warehouse)
     assert reasons(warehouse, "raw") == [f"The last run of job load for {FIRST} was canceled."]
 
 
+@pytest.mark.exhaustive
 async def test_a_replaced_table_is_stale_if_its_newest_day_was_canceled(warehouse):
     await warehouse.add("load", writes="raw", trigger=DAILY)
     await warehouse.go("load", SECOND)
@@ -110,6 +113,7 @@ async def test_a_replaced_table_is_stale_if_its_newest_day_was_canceled(warehous
     assert (warehouse.ran, warehouse.outdated()) == ([("load", THIRD)], {})
 
 
+@pytest.mark.exhaustive
 async def test_a_failed_job_that_recorded_nothing_outdates_the_jobs_that_follow_it(warehouse):
     await warehouse.add("fetch")
     await warehouse.add("load", after="fetch")
@@ -126,6 +130,7 @@ async def test_a_failed_job_that_recorded_nothing_outdates_the_jobs_that_follow_
     assert warehouse.outdated() == {}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("pattern", "changed"), [("{}.csv", "{}.csv"), ("{}*.csv", "{}-late.csv")])
 async def test_each_day_s_files_count_if_code_builds_their_path(warehouse, pattern, changed):
     def load(work):
@@ -144,6 +149,7 @@ async def test_each_day_s_files_count_if_code_builds_their_path(warehouse, patte
     assert (warehouse.ran, warehouse.outdated()) == ([("load", FIRST), ("load", THIRD)], {})
 
 
+@pytest.mark.exhaustive
 async def test_one_refresh_rewrites_the_file_of_each_stale_day(warehouse):
     def report(work):
         work.read_files(f"in-{(day := work.parameters['day'][:10])}.csv")
@@ -159,6 +165,7 @@ async def test_one_refresh_rewrites_the_file_of_each_stale_day(warehouse):
     assert (warehouse.ran, warehouse.outdated()) == ([("report", FIRST), ("report", SECOND)], {})
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("path", ["inbox", "inbox/*.csv"])
 async def test_files_that_read_table_skips_are_no_input(warehouse, path):
     def load(work):
@@ -181,6 +188,7 @@ async def test_files_that_read_table_skips_are_no_input(warehouse, path):
     assert warehouse.outdated() == {"raw": "changed"}
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("remedy", ["clear", "replace"])
 async def test_a_doubled_table_and_its_results_are_unknown(warehouse, remedy):
     def load(work):
@@ -210,6 +218,7 @@ async def test_a_doubled_table_and_its_results_are_unknown(warehouse, remedy):
     assert warehouse.outdated() == {}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("trigger", "code", "outdated"),
     [
@@ -245,6 +254,7 @@ async def test_a_refused_repeat_of_a_day_changes_nothing_and_a_confirmed_one_dou
     assert warehouse.outdated() == {"log": "doubled"}
 
 
+@pytest.mark.exhaustive
 async def test_a_refresh_has_the_job_s_current_parameters_and_those_of_the_caller(warehouse):
     await warehouse.add("load", writes="raw", parameters={"region": "nroth", "day": "a"})
     await warehouse.go("load")
@@ -260,6 +270,7 @@ async def test_a_refresh_has_the_job_s_current_parameters_and_those_of_the_calle
     assert warehouse.outdated() == {}
 
 
+@pytest.mark.exhaustive
 async def test_a_result_of_an_earlier_release_is_unknown_and_keeps_its_parameters(warehouse):
     await warehouse.add("load", writes="raw", parameters={"day": "a"})
     await warehouse.go("load", region="north")
@@ -275,6 +286,7 @@ async def test_a_result_of_an_earlier_release_is_unknown_and_keeps_its_parameter
     assert warehouse.outdated() == {}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("order", ["raw log", "log raw"])
 async def test_two_doubled_tables_are_fresh_once_both_are_cleared(warehouse, order):
     await warehouse.add("load", writes="raw", mode="append", trigger=DAILY)
@@ -294,6 +306,7 @@ async def test_two_doubled_tables_are_fresh_once_both_are_cleared(warehouse, ord
     assert (warehouse.ran, warehouse.outdated()) == ([("mart", FIRST)], {})
 
 
+@pytest.mark.exhaustive
 async def test_a_follower_s_parameter_for_a_day_does_not_get_the_upstream_results(warehouse):
     await warehouse.add("load", trigger=DAILY)
     await warehouse.add("mart", after="load")

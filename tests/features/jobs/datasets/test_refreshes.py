@@ -18,6 +18,7 @@ async def test_only_stale_jobs_run_for_their_own_due_times(shop):
     assert shop.outdated() == {}
 
 
+@pytest.mark.exhaustive
 async def test_followers_run_once_for_the_day_of_the_failed_load(warehouse):
     await warehouse.add("orders", writes="orders")
     await warehouse.add("payments", writes="payments")
@@ -54,6 +55,7 @@ async def test_jobs_that_append_or_send_need_confirmation(shop):
     assert sorted(name for name, _ in shop.ran) == ["log", "mail", "mart", "summary"]
 
 
+@pytest.mark.exhaustive
 async def test_a_refresh_of_one_dataset_runs_only_what_it_needs(shop):
     await shop.add("mail", after="mart")
     await shop.go("orders")
@@ -73,6 +75,7 @@ async def test_a_failure_skips_only_the_steps_that_depend_on_it(shop):
     }  # fmt: skip
 
 
+@pytest.mark.exhaustive
 async def test_a_run_has_the_parameters_of_the_stale_run(shop):
     await shop.add("region", lambda w: (w.read("orders"), w.write(w.parameters["region"])))
     await shop.go("region", region="north")
@@ -81,6 +84,7 @@ async def test_a_run_has_the_parameters_of_the_stale_run(shop):
     assert "north" not in shop.outdated()
 
 
+@pytest.mark.exhaustive
 async def test_a_job_that_adds_to_a_replaced_table_runs_after_the_replacement(shop):
     await shop.add("extra", writes="mart", mode="upsert")
     await shop.go("extra orders")
@@ -99,6 +103,7 @@ async def test_a_job_that_is_running_is_not_run_a_second_time(shop):
     assert (plan.steps, [each["name"] for each in plan.left_out]) == ([], ["mart", "summary"])
 
 
+@pytest.mark.exhaustive
 async def test_a_restarted_server_continues_a_refresh(shop):
     await shop.go("orders")
     has_begun, _ = shop.hold("summary")

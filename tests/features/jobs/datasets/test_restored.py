@@ -32,6 +32,7 @@ def store(root, tmp_path, monkeypatch):
         yield opened
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("folder", ["root", "elsewhere"])
 async def test_waits_and_states_are_as_before(warehouse, tmp_path, monkeypatch, capsys, folder):
     def mart(work):

@@ -31,6 +31,7 @@ async def test_a_changed_input_makes_its_results_stale_until_they_are_rebuilt(sh
     assert shop.outdated() == {}
 
 
+@pytest.mark.exhaustive
 async def test_a_change_between_a_run_s_read_and_its_end_counts(shop):
     has_read, may_end = shop.hold("mart")
     await shop.schedule.run_now(shop.ids["mart"])
@@ -52,6 +53,7 @@ async def test_a_failed_job_makes_its_datasets_stale_until_it_succeeds(shop):
     assert shop.outdated() == {}
 
 
+@pytest.mark.exhaustive
 async def test_the_writes_of_active_and_canceled_runs_count(shop):
     has_written, _ = shop.hold("orders")
     run = await shop.schedule.run_now(shop.ids["orders"])
@@ -61,6 +63,7 @@ async def test_the_writes_of_active_and_canceled_runs_count(shop):
     assert (shop.outdated()["orders"], shop.outdated()["mart"]) == ("failed", "changed stale_input")
 
 
+@pytest.mark.exhaustive
 async def test_an_append_of_no_rows_neither_changes_a_table_nor_hides_a_change(shop):
     shop.functions["orders"] = lambda work: work.write("orders", "append", rows=0)
     await shop.go("orders")
@@ -72,6 +75,7 @@ async def test_an_append_of_no_rows_neither_changes_a_table_nor_hides_a_change(s
     assert shop.outdated()["mart"] == "changed"
 
 
+@pytest.mark.exhaustive
 async def test_a_job_is_overdue_an_hour_after_a_due_time_or_at_once_if_it_is_paused(warehouse):
     await warehouse.add("load", writes="raw", trigger=NIGHTLY)
     await warehouse.add("paused", writes="old", trigger=NIGHTLY, paused=True)
@@ -84,6 +88,7 @@ async def test_a_job_is_overdue_an_hour_after_a_due_time_or_at_once_if_it_is_pau
     assert warehouse.outdated() == {"old": "overdue", "raw": "overdue"}
 
 
+@pytest.mark.exhaustive
 async def test_a_run_s_own_writes_do_not_outdate_it(warehouse):
     def stages(work):
         for source, target in [("raw", "clean"), ("clean", "total"), ("total", "raw")]:
@@ -96,6 +101,7 @@ async def test_a_run_s_own_writes_do_not_outdate_it(warehouse):
     assert warehouse.outdated() == {}
 
 
+@pytest.mark.exhaustive
 async def test_staleness_does_not_travel_around_a_cycle(warehouse):
     await warehouse.add("source", writes="raw")
     await warehouse.add("one", reads="raw b", writes="a")
@@ -106,6 +112,7 @@ async def test_staleness_does_not_travel_around_a_cycle(warehouse):
     assert warehouse.outdated() == {"a": "changed changed", "b": "stale_input"}
 
 
+@pytest.mark.exhaustive
 async def test_a_view_depends_on_its_tables(shop):
     def through_view(work):
         work.read("paid_orders", tables=(table("orders"), table("payments")))
@@ -136,6 +143,7 @@ async def test_unknown_sql_is_never_fresh(shop):
     assert (states["orders"], states["raw"]) == ("fresh", "source")
 
 
+@pytest.mark.exhaustive
 async def test_a_table_has_the_inputs_of_all_writers_since_it_was_replaced(shop):
     await shop.add("extra", reads="orders", writes="summary", mode="append")
     await shop.go("extra orders mart")
@@ -181,6 +189,7 @@ async def test_files_that_a_run_removes_itself_are_no_change(warehouse):
     assert warehouse.outdated()["orders"] == "changed"
 
 
+@pytest.mark.exhaustive
 async def test_a_pattern_depends_on_the_datasets_that_it_matches(warehouse):
     await warehouse.add("north", lambda work: work.write_file("in/north.csv"))
     await warehouse.add("notes", lambda work: work.write_file("in/notes.txt"))
@@ -192,6 +201,7 @@ async def test_a_pattern_depends_on_the_datasets_that_it_matches(warehouse):
     assert warehouse.outdated()["total"] == "stale_input"
 
 
+@pytest.mark.exhaustive
 async def test_tonight_s_run_does_not_hide_a_day_that_was_loaded_again_or_late(warehouse):
     daily = {"trigger": NIGHTLY | {"parameter": "day"}, "mode": "upsert"}
     await warehouse.add("load", writes="raw", **daily)
@@ -208,6 +218,7 @@ async def test_tonight_s_run_does_not_hide_a_day_that_was_loaded_again_or_late(w
     assert warehouse.outdated() == {}
 
 
+@pytest.mark.exhaustive
 async def test_a_follower_in_another_zone_is_compared_by_its_own_days(warehouse):
     tokyo = NIGHTLY | {"timezone": "Asia/Tokyo", "parameter": "day"}
     for name in ("orders", "payments"):
@@ -275,6 +286,7 @@ async def test_a_view_of_some_jobs_names_no_other_job_or_dataset(shop):
         view.find("payment")
 
 
+@pytest.mark.exhaustive
 async def test_a_dataset_is_found_by_the_end_of_its_name_if_that_is_unique(warehouse):
     await warehouse.add("load", writes="shop.raw.orders shop.marts.orders shop.raw.payments")
     await warehouse.go("load")

@@ -103,6 +103,7 @@ def doubled(flow: Flow) -> None:
     flow["count"] >> flow.add("junction") >> flow["report"]
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize(
     ("change", "message"),
     [
@@ -144,6 +145,7 @@ def test_a_result_may_be_named_by_its_step(flow: Flow) -> None:
     assert read(flow).steps[-1].from_results == {"n": (Result(flow["count"].id, "total"),)}
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("fields", "message"),
     [

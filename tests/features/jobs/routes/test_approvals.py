@@ -114,6 +114,7 @@ async def test_the_approved_notebook_runs_in_its_folder_and_may_write_code_there
     assert await team.unapproved() == [None]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("file", ["step.ipynb", "helper.py", "pandas.py"])
 async def test_a_run_is_refused_when_other_code_that_it_uses_has_changed(team, file):
     await team.save("olga", "helper.py", "N = 1")
@@ -128,6 +129,7 @@ async def test_a_run_is_refused_when_other_code_that_it_uses_has_changed(team, f
     assert await team.unapproved() == [[file]]
 
 
+@pytest.mark.exhaustive
 async def test_a_rename_neither_approves_nor_withdraws(team, jp_fetch):
     await team.save("olga", "sub/step.ipynb", notebook("1"))
     step = {"id": "step", "type": "notebook", "z": "tab", "notebook": "step.ipynb", "wires": []}

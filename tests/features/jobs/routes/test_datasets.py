@@ -95,6 +95,7 @@ async def test_a_stale_dataset_is_found_and_refreshed_over_rest(call, stale_mart
     await call("POST", "/datasets/clear-doubled", **clear, expect=400)
 
 
+@pytest.mark.exhaustive
 async def test_the_command_shows_the_plan_and_needs_yes_to_append(stale_mart, connected, capsys):
     async def data(arguments, expect=0):
         assert await asyncio.to_thread(main, ["data", *arguments.split()]) == expect

@@ -59,12 +59,14 @@ async def test_a_job_is_made_changed_run_cancelled_and_removed(call, report, mon
     await call("GET", "/jobs/{id}", id=job["id"], expect=404)
 
 
+@pytest.mark.exhaustive
 async def test_all_wrong_fields_of_a_job_are_named_at_once(call, report):
     fields = {"target": report, "trigger": {"kind": "interval"}, "at_once": 0}
     answer = await call("POST", "/jobs", body=fields, expect=400)
     assert [problem["field"] for problem in answer["problems"]] == ["trigger.every_s", "at_once"]
 
 
+@pytest.mark.exhaustive
 async def test_what_a_file_can_be_given_is_told_before_there_is_a_job(call, report):
     form = await call("GET", "/jobs/form", query={"target": report})
     assert form["parameters"] == [{"name": "n", "default": 1, "kind": "int", "help": ""}]
@@ -95,6 +97,7 @@ async def test_a_form_is_told_the_next_times_and_what_is_wrong(call, report):
     await call("POST", "/jobs", body={**told["defaults"], "target": report}, expect=201)
 
 
+@pytest.mark.exhaustive
 async def test_a_calendar_is_told_what_comes(call, report):
     job = await call("POST", "/jobs", body={"target": report, "trigger": NIGHTLY}, expect=201)
     due = job["next_run"]
@@ -140,6 +143,7 @@ async def test_an_owner_reads_a_notebooks_secret_parameter_as_it_was_set(call, r
     assert "sesame" not in await (await keeper.get()).schedule.describe_all()
 
 
+@pytest.mark.exhaustive
 async def test_a_job_is_warned_of_what_its_sandbox_will_refuse(call, jp_root_dir, report):
     (jp_root_dir / "fetch.ipynb").write_text(
         (jp_root_dir / report).read_text().replace("= 1", "= vgd.secret('n')")

@@ -139,6 +139,7 @@ async def test_counters_messages_and_data_come_from_the_process_of_the_node(serv
         assert len((await ask(server, "data.node", node="out-b"))["inputs"][0]["messages"]) == 1
 
 
+@pytest.mark.exhaustive
 async def test_frames_follow_a_new_run_and_name_a_node_that_does_not_work(server):
     async with frames(server) as until:
         await server.runtime.set_state("stop")

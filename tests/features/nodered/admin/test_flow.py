@@ -46,6 +46,7 @@ async def test_the_other_flows_go_on_while_one_is_added(server):
     assert (await server.ask("GET", "/context/global/last"))[1]["msg"] == "7"
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.asyncio
 @pytest.mark.parametrize(
     "body",
@@ -124,6 +125,7 @@ def test_an_added_flow_stands_at_the_end():
     assert [e["id"] for e in add_flow(SUBFLOW, "z9", {"nodes": []})][-1] == "z9"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.asyncio
 async def test_flows_with_half_a_character_are_deployed_and_kept_as_utf_8(server):
     tab = {"id": "cut", "type": "tab", "label": "Plan \ud83d"}

@@ -31,6 +31,7 @@ async def test_an_unknown_version_of_the_api_is_refused(server):
         assert (status, found["code"]) == (400, "invalid_api_version")
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("kind", ["full", "flows", "nodes"])
 async def test_a_deployment_runs_and_is_in_the_file(server, kind):
     flows = with_rule(server.runtime.entries, "new")
@@ -61,6 +62,7 @@ async def test_a_reload_reads_the_file_again(server):
     assert (await server.ask("GET", "/context/global/last"))[1]["msg"] == "from the file"
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("content", "kind"),
     [

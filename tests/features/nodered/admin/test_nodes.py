@@ -47,17 +47,20 @@ async def test_a_module_and_a_set_can_be_looked_at(server):
     assert "registerType" in (await server.ask("GET", "/nodes/node-red/inject"))[1]
 
 
+@pytest.mark.exhaustive
 async def test_what_is_not_installed_is_not_found(server):
     for path in ("/nodes/nothing", "/nodes/nothing/here", "/nodes/@scope/name", "/nodes/@a/b/c"):
         status, found = await server.ask("GET", path, **JSON)
         assert (status, found["code"]) == (404, "not_found")
 
 
+@pytest.mark.exhaustive
 async def test_a_set_that_is_to_be_on_is_on(server):
     for path in ("/nodes/node-red", "/nodes/node-red/inject"):
         assert (await server.ask("PUT", path, {"enabled": True}))[0] == 200
 
 
+@pytest.mark.exhaustive
 async def test_a_set_is_not_switched_off(server):
     for path, code in (
         ("/nodes/node-red", "type_in_use"),
@@ -70,6 +73,7 @@ async def test_a_set_is_not_switched_off(server):
     assert (await server.ask("PUT", "/nodes/x/y", {"enabled": True}))[1]["code"] == "not_found"
 
 
+@pytest.mark.exhaustive
 async def test_only_packages_from_npm_are_installed_or_removed(server):
     status, found = await server.ask("POST", "/nodes", {"module": "../folder"})
     assert status == 400

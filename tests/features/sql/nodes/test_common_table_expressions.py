@@ -2,7 +2,11 @@
 
 from pathlib import Path
 
+import pytest
+
 from vgd_kernel import Flow
+
+pytestmark = pytest.mark.exhaustive
 
 MART = """WITH orders AS (SELECT id, date(ordered) AS ordered FROM raw_orders)
     SELECT orders.* FROM orders LEFT JOIN raw_orders USING (id)"""

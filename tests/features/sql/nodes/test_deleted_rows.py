@@ -184,6 +184,7 @@ def test_a_sandboxed_flow_marks_the_deleted_rows(stack, shop, warned_night, engi
     check_marks(shop, nightly(warned_night, copy, source, if_deleted="mark"), copy)
 
 
+@pytest.mark.exhaustive
 def test_the_keys_are_read_from_before_the_start_value(shop, warned_night):
     assert nightly(warned_night, Files())() == ([1, 2, 3, 4], [])
     shop.execute("DELETE FROM orders WHERE id = 2")
@@ -216,6 +217,7 @@ def test_a_run_of_a_job_with_overridden_parameters_removes_nothing(shop, warned_
     assert run() == ([2, 3, 4], [])
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(("skipped", "ids"), [("none", [2, 3, 4]), ("c", [1, 2, 3, 4])])
 def test_outside_a_job_only_the_defaults_remove_rows(shop, monkeypatch, skipped, ids):
     monkeypatch.delenv("VGD_WATERMARKS")

@@ -52,6 +52,7 @@ def test_an_upsert_works_where_every_table_needs_a_primary_key(stack):
     assert stored(desk).to_numpy().tolist() == [["a", 2], ["b", 3]]
 
 
+@pytest.mark.exhaustive_after(1)
 def test_a_replace_keeps_the_indexes_that_fit(desk):
     desk.rows("ALTER TABLE @ ADD COLUMN old INTEGER")
     desk.rows(
@@ -83,6 +84,7 @@ def test_a_replace_keeps_grants_and_survives_an_index_for_another_type(desk):
     assert rights == {"reads": True, "renames": True, "renumbers": False}
 
 
+@pytest.mark.exhaustive
 def test_a_view_shows_the_rows_of_a_replaced_table(desk):
     desk.rows("INSERT INTO @ VALUES (9, 'old'); CREATE VIEW @_view AS SELECT id, name FROM @")
     assert write(desk, [{"name": "new", "id": 1}], if_exists="replace") == []

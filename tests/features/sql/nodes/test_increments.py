@@ -34,6 +34,7 @@ def loader(desk, night, column_type, **fields):
     return load
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "output",
     ["dataframe", *(pytest.param(x, marks=pytest.mark.exhaustive) for x in ("rows", "arrow"))],
@@ -70,6 +71,7 @@ def test_the_database_filters_timestamps_exactly():
     assert """vgd_increment."at" >= '2026-03-01 10:59:00+00:00'""" in query
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("query", "error"),
     [("SELECT '9' AS id", "CAST it in the query"), ("SELECT 1 AS ID_", '"id"')],

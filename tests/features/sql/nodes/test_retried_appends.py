@@ -51,6 +51,7 @@ def attempt(desk, log):
     return run
 
 
+@pytest.mark.exhaustive_after(1)
 @only("sqlite", "duckdb", POSTGRESQL)
 @pytest.mark.parametrize("step", [{"table": "@"}, "INSERT INTO @ VALUES (:id)"])
 def test_a_retry_skips_a_committed_append(attempt, log, step):
@@ -142,6 +143,7 @@ def test_an_insert_from_a_staging_table_is_skipped_only_for_the_same_rows(attemp
     assert attempt(*steps, ids=[3]) == ([1, 2, 3], [(True, True)])
 
 
+@pytest.mark.exhaustive
 @only("sqlite")
 def test_read_table_does_not_take_the_record_for_the_first_table(desk, attempt):
     desk.rows("DROP TABLE @")

@@ -15,6 +15,7 @@ def mariadb_url(mariadb_url):
     return mariadb_url.replace("//vgd:", "//admin:")
 
 
+@pytest.mark.exhaustive_after(1)
 @with_schemas
 @pytest.mark.parametrize("if_exists", ["append", "replace", "fail", "upsert"])
 def test_a_missing_schema_is_created_once(desk, if_exists):
@@ -26,6 +27,7 @@ def test_a_missing_schema_is_created_once(desk, if_exists):
         assert desk.rows(f"SELECT id FROM {table.lower()} ORDER BY id") == ROWS
 
 
+@pytest.mark.exhaustive
 @with_schemas
 def test_no_schema_is_created_without_a_table(desk):
     desk.rows("", [], table=f"raw_{desk.table}.a")
@@ -33,6 +35,7 @@ def test_no_schema_is_created_without_a_table(desk):
     assert desk.rows(query) == []
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("table", ["lake.a", "lake.raw.a"])
 def test_an_attached_database_is_no_missing_schema(stack, table):
     desk = Desk(stack, engine="duckdb", setup="ATTACH IF NOT EXISTS 'lake.duckdb' AS lake")
@@ -50,6 +53,7 @@ def test_an_existing_schema_needs_no_right_to_create_one(stack, url):
     assert "permission denied" in desk.ask("", ROWS, table="other.a")["error"]["message"]
 
 
+@pytest.mark.exhaustive
 @with_schemas
 def test_nodes_may_create_one_schema_at_the_same_time(desk):
     flow = Flow()

@@ -60,6 +60,7 @@ def test_a_missing_column_fails_each_run_and_a_new_one_is_named_once(desk, warne
     assert load() == ([], [])
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("desk", ["sqlite", POSTGRESQL], indirect=True)
 @pytest.mark.parametrize("output", ["rows", "dataframe"])
 def test_a_row_dated_tomorrow_hides_no_later_one_and_is_sent_once(desk, warned_night, output):
@@ -73,6 +74,7 @@ def test_a_row_dated_tomorrow_hides_no_later_one_and_is_sent_once(desk, warned_n
     assert load() == ([], [])
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("desk", ["sqlite", POSTGRESQL], indirect=True)
 @pytest.mark.parametrize("is_staging", [False, True])
 def test_an_increment_replaces_only_a_staging_table(desk, warned_night, is_staging):
@@ -135,6 +137,7 @@ def test_a_future_row_is_delivered_and_named_once(desk, warned_night, fields):
     assert load() == ([], [])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("is_parquet", [False, True])
 def test_a_copy_that_lacks_old_rows_names_the_reset_of_its_source(warned_night, is_parquet):
     flow = Flow()
@@ -152,6 +155,7 @@ def test_a_copy_that_lacks_old_rows_names_the_reset_of_its_source(warned_night, 
     assert warning.endswith(f"lacks. To load all rows again, run {RESET}.")
 
 
+@pytest.mark.exhaustive
 def test_a_stored_future_watermark_fails_and_names_the_reset(warned_night):
     flow = Flow()
     flow.sql("SELECT * FROM t", file="a.db", since="at", name="new orders", id="read").debug()

@@ -48,6 +48,7 @@ def memory(request, stack):
     return Desk(stack, engine=request.param)
 
 
+@pytest.mark.exhaustive
 def test_a_batch_ends_by_time_and_a_sequence_only_when_whole(stack):
     desk, insert = Desk(stack, file="plant.db"), "INSERT INTO @ (id) VALUES (?)"
     assert desk.ask(insert, 1, transaction="batch", wait_s=0.01)["sql"]["changed"] == 1
@@ -59,6 +60,7 @@ def test_a_batch_ends_by_time_and_a_sequence_only_when_whole(stack):
     assert [row["id"] for row in desk.rows()] == [1, 2, 4]
 
 
+@pytest.mark.exhaustive_after(1)
 def test_the_form_shows_tables_and_rows_and_changes_nothing(desk):
     desk.rows("INSERT INTO @ VALUES (1, NULL)")
     tables = {each["name"]: each["columns"] for each in desk.shown("tables")["tables"]}
@@ -72,6 +74,7 @@ def test_the_form_shows_tables_and_rows_and_changes_nothing(desk):
     assert len(desk.shown("preview", "SELECT * FROM @", setup="DROP TABLE x")["rows"]) == 1
 
 
+@pytest.mark.exhaustive
 def test_a_preview_makes_no_file(memory):
     shown = memory.shown("tables", file="new.db")
     assert [table["name"] for table in shown["tables"]] == [memory.table]
@@ -81,6 +84,7 @@ def test_a_preview_makes_no_file(memory):
     assert list(Path().glob("*.*")) == []
 
 
+@pytest.mark.exhaustive
 def test_the_statements_for_vec0_run_as_they_are(memory):
     create = (
         "CREATE VIRTUAL TABLE embeddings USING vec0(id INTEGER PRIMARY KEY, embedding FLOAT[768])"
@@ -145,6 +149,7 @@ def ask_models(desk, *beside):
     assert "Say: The pump is leaking" in json.dumps(server.requests[0])
 
 
+@pytest.mark.exhaustive
 def test_a_server_that_is_away_is_named_and_its_circuit_can_be_opened(stack):
     with socket.socket() as silent:
         silent.bind(("127.0.0.1", 0))
@@ -174,6 +179,7 @@ def test_postgresql_keeps_its_syntax_and_comes_back(stack, url):
     assert "password authentication failed" in wrong["error"]["message"]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("config", "text"),
     [
@@ -224,6 +230,7 @@ def test_a_policy_allows_only_the_servers_that_it_names(url, is_allowed):
     assert bool(Database("server", url=url).oversteps(policy)) != is_allowed
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("transaction", ["message", "batch"])
 def test_exactly_once_skips_a_written_id_and_not_one_that_failed(desk, transaction):
     insert = "INSERT INTO @ SELECT coalesce(max(id), 0) + 1, :name FROM @"
@@ -277,6 +284,7 @@ def check_round_trips(desk, **config):
     pd.testing.assert_frame_equal(stored, expected, check_exact=True)
 
 
+@pytest.mark.exhaustive_after(1)
 def test_a_table_keeps_its_types_when_it_is_queried_or_written_exactly_once(desk):
     check_round_trips(desk)
 
@@ -292,6 +300,7 @@ def test_tables_pass_into_a_sandbox(memory):
     check_round_trips(memory, file="plant.db", beside=SANDBOX)
 
 
+@pytest.mark.exhaustive_after(1)
 def test_an_incoming_table_never_hides_a_stored_one(desk):
     desk.rows("INSERT INTO @ SELECT * FROM payload", [{"id": 1, "name": "bolt"}])
     live = desk.start("SELECT name FROM @")
@@ -302,12 +311,14 @@ def test_an_incoming_table_never_hides_a_stored_one(desk):
     assert desk.rows(query, tables) == [{"name": "bolt", "n": 5}]
 
 
+@pytest.mark.exhaustive_after(1)
 def test_a_read_only_node_queries_a_table_and_stays_read_only(memory):
     assert memory.rows("SELECT sum(id) AS n FROM payload", SALES, read_only=True) == [{"n": 3}]
     write = "WITH p AS (SELECT id FROM payload) INSERT INTO @ (id) SELECT id FROM p"
     assert memory.ask(write, SALES, read_only=True)["error"]["code"] == "sql-read-only"
 
 
+@pytest.mark.exhaustive
 def test_tables_of_several_wires_are_matched_by_round(memory):
     flow = Flow()
     query = "SELECT a.n + b.n AS n FROM a, b"
@@ -321,6 +332,7 @@ def test_tables_of_several_wires_are_matched_by_round(memory):
         assert list(live.values("out")) == [[{"n": 2}], [{"n": 60}]]
 
 
+@pytest.mark.exhaustive_after(1)
 def test_an_input_table_follows_the_steps_after_its_node(memory):
     flow = Flow()
     node = flow.add("sql", **memory.entry("SELECT a.n - b.n AS n FROM a, b", tables="a, b"))
@@ -345,6 +357,7 @@ def test_a_table_is_appended_by_name_or_replaced_whole(desk):
     assert desk.rows() == [{"id": 7}]
 
 
+@pytest.mark.exhaustive
 def test_many_rows_are_inserted_as_if_one_by_one(desk):
     insert = "INSERT INTO @ (name, id) VALUES (upper(:\"Part Name\") || '%', :id)"
     live = desk.start(insert)
@@ -367,6 +380,7 @@ def test_large_decimals_and_sums_keep_all_digits(desk):
     ]
 
 
+@pytest.mark.exhaustive
 def test_incoming_days_zones_and_durations_keep_their_meaning(desk):
     days = pd.to_datetime(["2024-01-31", "2024-02-01"])
     table = pd.DataFrame({"d": days, "t": days.tz_localize("Asia/Tokyo"), "h": pd.Timedelta("30h")})
@@ -394,6 +408,7 @@ def test_times_are_compared_with_text_as_times(desk, zone):
     assert desk.rows(query, values) == [{"n": 8}]
 
 
+@pytest.mark.exhaustive
 def test_stored_days_and_decimals_behave_like_incoming_ones(desk):
     table = pd.DataFrame({"d": pd.date_range("2024-01-30", periods=3), "m": Decimal("10.00")})
     desk.rows("", table, table=f"{desk.table}d")
@@ -407,6 +422,7 @@ def test_stored_days_and_decimals_behave_like_incoming_ones(desk):
         assert [*map(float, row.values())] == [2.5 * count for count in counts.values()]
 
 
+@pytest.mark.exhaustive_after(1)
 def test_a_later_table_is_not_converted_with_a_loss(desk):
     name = f"{desk.table}c"
     desk.rows("", [{"v": 1.5, "b": True}], table=name)
@@ -439,6 +455,7 @@ def test_sqlite3_in_the_same_process_loses_no_rows_and_holds_its_locks(stack):
     assert [row["id"] for row in desk.rows()] == [1, 2, 3, 4, 5, 6, 7]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("time", ["", "T00:00:00", " 00:00", " 00:00:00.000000", "T00:00:00.000Z"])
 def test_both_nodes_append_times_in_the_stored_format(stack, time):
     own = stack.enter_context(contextlib.closing(sqlite3.connect("days.db")))
@@ -466,12 +483,14 @@ def test_a_stored_time_format_drops_nothing_and_numbers_get_no_text(stack):
     assert "stores numbers, such as 1704096000" in refused["error"]["message"]
 
 
+@pytest.mark.exhaustive
 def test_duckdb_does_not_take_a_day_for_the_year(stack):
     desk = Desk(stack, engine="duckdb", setup="CREATE TABLE t(d DATE)", table="t")
     assert 'misread "03/02/24"' in desk.ask("", [{"d": "03/02/24"}])["error"]["message"]
     assert desk.ask("", [{"d": "2024-02-03"}])["sql"]["changed"] == 1
 
 
+@pytest.mark.exhaustive
 def test_decimals_in_a_table_of_an_earlier_version_are_read_and_appended_to(stack):
     with contextlib.closing(sqlite3.connect("old.db")) as old:
         old.executescript('CREATE TABLE "t" ("m" DECIMAL(38, 2)); INSERT INTO t VALUES (10.0)')
@@ -480,6 +499,7 @@ def test_decimals_in_a_table_of_an_earlier_version_are_read_and_appended_to(stac
     assert desk.rows("SELECT m * 1.0 / 4 AS m FROM t") == [{"m": 2.5}, {"m": 0.025}]
 
 
+@pytest.mark.exhaustive
 def test_days_that_pandas_has_stored_are_found(stack):
     with contextlib.closing(sqlite3.connect("days.db")) as own:
         pd.DataFrame({"d": pd.date_range("2024-01-30", periods=3)}).to_sql("t", own)
@@ -487,6 +507,7 @@ def test_days_that_pandas_has_stored_are_found(stack):
     assert Desk(stack, file="days.db").rows(query) == [{"n": 2}]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("if_exists", ["append", "replace"])
 def test_the_columns_of_a_table_without_rows_are_no_warning(memory, if_exists):
     live = memory.start("", table="fresh", if_exists=if_exists)
@@ -494,6 +515,7 @@ def test_the_columns_of_a_table_without_rows_are_no_warning(memory, if_exists):
     assert [line.text for line in live.logs()] == []
 
 
+@pytest.mark.exhaustive
 def test_an_empty_column_of_a_new_table_is_one_warning(memory):
     live = memory.start("", table="fresh")
     send_all(live, [{"payload": pd.DataFrame({"k": ["a"], "v": [None]})}])
@@ -501,12 +523,14 @@ def test_an_empty_column_of_a_new_table_is_one_warning(memory):
     assert [line.text[:19] for line in live.logs()] == ['Column "v" is empty']
 
 
+@pytest.mark.exhaustive
 def test_the_hour_that_repeats_in_autumn_keeps_its_order(desk):
     times = pd.date_range("2024-10-27 01:30", periods=5, freq="30min", tz="Europe/Berlin")
     found = desk.rows("SELECT n FROM payload ORDER BY t", pd.DataFrame({"n": range(5), "t": times}))
     assert [row["n"] for row in found] == [0, 1, 2, 3, 4]
 
 
+@pytest.mark.exhaustive_after(1)
 def test_a_time_keeps_its_day_in_a_column_without_a_zone(desk):
     table = pd.DataFrame({"t": [pd.Timestamp("2024-01-02 00:30")]})
     desk.rows("", table.head(0), table=f"{desk.table}z")
@@ -515,6 +539,7 @@ def test_a_time_keeps_its_day_in_a_column_without_a_zone(desk):
     assert row["t"].startswith("2024-01-02")
 
 
+@pytest.mark.exhaustive_after(1)
 def test_a_code_is_not_appended_to_a_numeric_column(desk):
     assert "leading zeros" in desk.ask("", [{"id": "007"}], table=desk.table)["error"]["message"]
     assert "error" not in desk.ask("", [{"id": "7", "name": "007"}], table=desk.table)
@@ -529,6 +554,7 @@ def check_local_days(desk, beside=()):
         assert "vgd" not in days.columns[0]
 
 
+@pytest.mark.exhaustive
 def test_date_functions_use_the_zone_of_the_table(desk):
     check_local_days(desk)
 
@@ -538,6 +564,7 @@ def test_date_functions_use_the_zone_of_the_table_in_a_sandbox_too(memory):
     check_local_days(memory, SANDBOX)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("output", ["rows", "dataframe"])
 def test_sums_have_no_binary_noise_and_other_floats_keep_their_digits(desk, output):
     table = pd.DataFrame({"a": [0.1, 0.2] * 500, "b": 0.1 + 0.2, "c": [1e4 + 0.1, -1e4] * 500})

@@ -33,6 +33,7 @@ def load(api, warned_night):
     return load
 
 
+@pytest.mark.exhaustive
 def test_a_field_is_missing_only_if_every_earlier_record_had_it(api, load):
     api.orders = [order(1, at(1), note="rush", goal=None), order(2, at(1), goal=None)]
     assert load()[1] == []
@@ -50,6 +51,7 @@ def test_a_field_is_missing_only_if_every_earlier_record_had_it(api, load):
     assert RESET in warning
 
 
+@pytest.mark.exhaustive
 def test_a_new_field_is_mentioned_once_and_warns_if_all_records_have_it(api, load):
     load()
     api.orders.append(order(6, at(2), coupon="SPRING"))
@@ -85,6 +87,7 @@ def test_a_future_record_does_not_hide_later_ones(api, load):
     assert api.requests[-1]["query"]["since"] == at(2)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("path", "fields"),
     [("/link", {"since_param": "since"}), ("/link?since={since}", {"since_start": "2026-03-01"})],
@@ -97,6 +100,7 @@ def test_deleted_records_are_found_by_a_read_without_the_watermark(api, load, pa
     assert api.requests[-1]["query"].get("since", "") < "1971"
 
 
+@pytest.mark.exhaustive
 def test_a_record_that_appears_before_the_watermark_is_reported(api, load):
     load(if_deleted="remove")
     api.orders.append(order(6, "2026-02-01T08:00:00Z"))
@@ -105,6 +109,7 @@ def test_a_record_that_appears_before_the_watermark_is_reported(api, load):
     assert RESET in warning
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "second_page", [(404, {}, {}), (200, {}, {"orders": [], "total": 4})], ids=["error", "too few"]
 )

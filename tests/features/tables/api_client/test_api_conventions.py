@@ -54,11 +54,13 @@ def test_each_api_has_a_mock_and_its_arguments_in_the_manual():
     assert list(MOCKS) == list(CONVENTIONS)
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize("name", CONVENTIONS)
 def test_the_arguments_of_the_manual_read_all_records(read, name):
     assert read(MOCKS[name], 250, **CONVENTIONS[name].arguments) == (ids(250), [])
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("name", [name for name, each in CONVENTIONS.items() if each.arguments])
 def test_without_them_the_message_names_them(read, name):
     if name in ONLY_WARN:
@@ -72,6 +74,7 @@ def test_without_them_the_message_names_them(read, name):
     assert (spelled(convention.arguments) if convention.marks else "page_param") in message
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("name", CONVENTIONS)
 def test_a_complete_response_gives_no_warning(read, name):
     assert read(MOCKS[name], 37) == (ids(37), [])
@@ -94,6 +97,7 @@ def test_a_total_is_compared_with_the_whole_read(read):
     assert '"total_count": 1200' in warning
 
 
+@pytest.mark.exhaustive
 def test_a_total_in_a_header_fails_a_read_unless_one_page_is_confirmed(read):
     def counted(rows, query):
         return {"Content-Range": "0-36/2500"}, rows
@@ -103,6 +107,7 @@ def test_a_total_in_a_header_fails_a_read_unless_one_page_is_confirmed(read):
     assert read(counted, 37, paging="none") == (ids(37), [])
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("fields", [{}, {"total_path": "total"}])
 def test_an_empty_page_before_the_total_fails_the_read(read, fields):
     def answer(rows, query):
@@ -111,12 +116,14 @@ def test_an_empty_page_before_the_total_fails_the_read(read, fields):
     assert refused(read, answer, 20, offset_param="offset", **fields)[0] == ids(20)
 
 
+@pytest.mark.exhaustive
 def test_a_read_that_begins_midway_is_complete(read):
     assert read(MOCKS["OGC API Features"], 250, "?offset=120") == (ids(250)[120:], [])
     assert read(MOCKS["WordPress"], 250, "?page=2") == (ids(250)[100:], [])
     assert read(MOCKS["Solr"], 250, "?start=200") == (ids(250)[200:], [])
 
 
+@pytest.mark.exhaustive
 def test_a_time_in_start_does_not_count_as_skipped_records(read):
     with pytest.raises(FlowError, match="2500 in the header"):
         read(lambda rows, query: ({"X-Total-Count": 2500}, rows), 37, "?start=1772352000")
@@ -129,6 +136,7 @@ def test_a_search_that_was_cut_short_fails(read):
     assert "Narrow the query" in warning
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "arguments", [{"paging": "none"}, {"params": {"$limit": 100}}, {"body": {"q": "LIMIT 100"}}]
 )
@@ -136,6 +144,7 @@ def test_a_round_size_that_was_asked_for_is_no_warning(read, arguments):
     assert read(MOCKS["Socrata"], 250, **arguments) == (ids(100), [])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "beside",
     [{"offset": 0}, {"offset": "0"}, {"after": "2026-01-01"}, {"error": None, "errors": []}],
@@ -148,6 +157,7 @@ def test_echoed_parameters_and_empty_errors_mean_nothing(read, beside):
         assert outcome == (ids(count), [])
 
 
+@pytest.mark.exhaustive
 def test_endless_links_end_at_the_total_or_after_fifty_empty_pages(api, read):
     assert read(MOCKS["CKAN DataStore"], 250) == (ids(250), [])
     assert len(api.requests) == 4
@@ -161,6 +171,7 @@ def test_endless_links_end_at_the_total_or_after_fifty_empty_pages(api, read):
         read(without_total, 250)
 
 
+@pytest.mark.exhaustive
 def test_a_count_of_the_page_does_not_end_the_read_at_an_empty_one(read):
     def counting_pages(rows, query):
         headers, body = MOCKS["Microsoft Graph, OData"](rows, query)
@@ -169,6 +180,7 @@ def test_a_count_of_the_page_does_not_end_the_read_at_an_empty_one(read):
     assert read(counting_pages, 250) == (ids(250), [])
 
 
+@pytest.mark.exhaustive
 def test_a_link_object_may_bring_the_body_to_post(read):
     def stac(rows, query):
         following = {"rel": "next", "href": "/", "body": {"token": "b"}, "merge": True}
@@ -180,6 +192,7 @@ def test_a_link_object_may_bring_the_body_to_post(read):
     assert read(stac, 3, body={"collection": "maps"}) == (ids(3), [])
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "body",
     [
@@ -195,6 +208,7 @@ def test_an_error_with_the_status_200_is_not_an_empty_day(read, body):
         read(lambda rows, query: ({}, body), 0)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "beside",
     [
@@ -214,11 +228,13 @@ def test_errors_as_a_text_or_an_object_fail_only_a_page_without_records(read, be
         assert read(answer, 3, **arguments) == (ids(3), [])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("errors", ["", " ", {}, {"count": 0, "by_field": {"id": []}}, 0, False])
 def test_errors_without_content_mean_nothing(read, errors):
     assert read(lambda rows, query: ({}, {"errors": errors, "data": rows}), 0) == ([], [])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("count", [0, 3])
 def test_the_records_may_be_in_errors(read, count):
     def answer(rows, query):
@@ -227,6 +243,7 @@ def test_the_records_may_be_in_errors(read, count):
     assert read(answer, count, records="errors.items") == (ids(count), [])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "beside",
     [
@@ -238,12 +255,14 @@ def test_a_time_zone_or_a_date_is_no_cursor(read, beside):
     assert read(lambda rows, query: ({}, {"data": rows, **beside}), 3) == (ids(3), [])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("beside", [{"offset": "itr1/rec2"}, {"after": "2026-01-01_t3"}])
 def test_any_other_text_there_is_one(read, beside):
     with pytest.raises(FlowError, match="Found no next page"):
         read(lambda rows, query: ({}, {"data": rows, **beside}), 3)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("path", "linked_path", "next_path"),
     [
@@ -275,12 +294,14 @@ def test_a_failed_shard_fails_the_read(read):
     assert 'left some out ("_shards.failed": 1)' in warning
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("name", ["Solr", "Typesense"])
 def test_the_best_matches_of_a_search_can_be_confirmed(read, name):
     assert read(MOCKS[name], 250, paging="none") == (ids(100), [])
     assert read(MOCKS[name], 100) == (ids(100), [])
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("beside", [{}, {"token": None}])
 @pytest.mark.parametrize(
     ("count", "request_fields", "is_full"),
@@ -303,6 +324,7 @@ def test_a_full_page_without_the_named_cursor_is_a_warning(
     assert ['no cursor at "token"' in warning for warning in warnings] == [True] * is_full
 
 
+@pytest.mark.exhaustive
 def test_a_cursor_can_be_in_a_header(read):
     def answer(rows, query):
         page, end = cut(rows, query.get("cursor"))

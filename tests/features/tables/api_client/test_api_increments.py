@@ -57,6 +57,7 @@ def test_the_wait_that_a_server_asks_for(status, headers, delay_s):
     assert requested_delay_s(answer, NOW_S) == delay_s
 
 
+@pytest.mark.exhaustive
 def test_a_403_is_retried_only_if_it_is_a_rate_limit(api):
     api.script = {2: [(403, {"Retry-After": 0}, {}), (403, USED_UP | {"x-ratelimit-reset": 0}, {})]}
     assert len(Flow().read_api(f"{api.url}/link").output()) == 5
@@ -83,6 +84,7 @@ def test_the_watermark_goes_into_filters_with_its_format(api, load):
     }  # fmt: skip
 
 
+@pytest.mark.exhaustive
 def test_the_placeholder_needs_a_start_and_is_literal_without_a_watermark(api):
     with pytest.raises(FlowError, match="needs a value for the first load"):
         Flow().read_api(api.url + "?from={since}", since="id").output()
@@ -99,6 +101,7 @@ def test_a_lookback_loads_a_late_record(api, load):
     assert load(f"{api.url}/link", **arguments) == ([], [])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("days", "advice"),
     [((1, 2, 3), "next runs catch up"), ((3, 2, 1), "reset_water"), ((1, 1, 1), "reset_water")],
@@ -116,6 +119,7 @@ def test_a_capped_read_advises_by_its_order_and_only_once(api, load, log, days, 
     assert log.read().after_logged("").count(warning) == 1
 
 
+@pytest.mark.exhaustive
 def test_a_socrata_increment_of_the_manual(api, run):
     manual = (Path(__file__).parents[4] / "notebooks/reference/api-loads.md").read_text("utf-8")
     [example] = [block for block in manual.split("```") if "$where" in block]
@@ -167,17 +171,20 @@ def upsert(api, steps=lambda node: node, keys=("id",)):
         return database.execute("SELECT id, amount FROM orders ORDER BY id").fetchall()
 
 
+@pytest.mark.exhaustive
 def test_a_record_that_arrives_twice_does_not_fail_the_upsert(api):
     api.orders = [order(1), order(2), order(2, amount=9.5), order(3)]
     assert upsert(api, lambda node: node.sort_rows("id")) == [(1, 1.5), (2, 9.5), (3, 3.5)]
     assert len(Flow().read_api(f"{api.url}/link").output()) == 4
 
 
+@pytest.mark.exhaustive
 def test_keys_that_repeat_within_a_page_still_fail_it(api):
     with pytest.raises(FlowError, match="updated_at"):
         upsert(api, keys=["updated_at"])
 
 
+@pytest.mark.exhaustive
 def test_the_keys_of_groups_drop_no_records(api):
     api.orders = [order(1), order(2), order(2)]
     sums = upsert(api, lambda node: node.group_rows("id", amount=col("amount").sum()))

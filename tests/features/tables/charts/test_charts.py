@@ -26,6 +26,7 @@ def figure(table: Any, **fields: Any) -> dict[str, Any]:
     return Plot(**fields).preview([Arrival("", "", {"payload": table})]).figure
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize(
     ("fields", "trace"),
     [
@@ -136,6 +137,7 @@ def test_the_empty_category_is_drawn(shape, kind):
 DAYS = pd.to_datetime(["2026-03-02", "2026-03-01"])
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("table", "fields", "expected"),
     [

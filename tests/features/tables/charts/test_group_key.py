@@ -32,6 +32,7 @@ def series(figure):
     return {trace.name or "visits": list(trace.x) for trace in Figure(figure).data}
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("steps", "names"),
     [
@@ -70,6 +71,7 @@ def test_a_numeric_key_is_the_x_axis(visits, steps, names):
     assert series(exported) == expected
 
 
+@pytest.mark.exhaustive
 def test_a_key_that_y_names_or_one_of_several_is_no_axis(visits):
     flow, table = visits
     named = by_year(table).plot("auto", y=["year", "visits"])

@@ -69,6 +69,7 @@ DAY = datetime.date(2026, 3, 1)
 NOON = pd.Timestamp("2026-03-01 12:00", tz="UTC")
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize(
     ("before", "after"),
     [
@@ -91,6 +92,7 @@ def test_equal_values_are_equal_however_they_are_stored(before, after):
     vgd.compare(before, after, tolerance=0.1).assert_equal()
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize(
     ("before", "after"),
     [
@@ -188,6 +190,7 @@ def test_a_notebook_shows_the_first_rows_escaped():
     assert html.count("&lt;b&gt;") == 10
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", range(10))
 def test_random_tables_differ_as_counters_of_their_rows_do(seed):
     rng = random.Random(seed)
@@ -206,6 +209,7 @@ def test_random_tables_differ_as_counters_of_their_rows_do(seed):
     assert set(keyed.added["key"]).isdisjoint(keyed.removed["key"])
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("step", "keys"),
     [
@@ -224,6 +228,7 @@ def test_the_keys_of_a_step_identify_the_rows_of_its_result(step, keys):
     assert not result.duplicated(keys).any()
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "labels",
     [

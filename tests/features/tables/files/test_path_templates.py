@@ -98,6 +98,7 @@ def test_paths_and_formulas_have_the_due_date(lazy_rows, monkeypatch):
     assert Path("2024/03/north.csv").read_text() == "n,day,loaded\n2,2024-02-29,2024-03-01\n"
 
 
+@pytest.mark.exhaustive
 def test_a_report_expands_its_path_and_a_file_node_does_not():
     flow = new_flow()
     report = flow.read_table("north-*.csv").report(path="${site}-{date-1}")
@@ -107,6 +108,7 @@ def test_a_report_expands_its_path_and_a_file_node_does_not():
     assert Path("{date}.txt").is_file()
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("name", "values"), [("a-{date}.csv", [7]), ("a-${b}.csv", [7]), ("north-{date-1}.csv", [1, 2])]
 )
@@ -137,6 +139,7 @@ def test_an_environment_ships_the_files_of_all_dates():
     assert _listed(Path.cwd(), "${site}-{date}.csv") == [Path.cwd() / "north-2024-02-29.csv"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("rest", ["/a.csv", "/*.csv", ""])
 def test_an_exported_script_uses_the_day_on_which_it_runs(rest):
     for day in (*pd.date_range(end=pd.Timestamp.now(), periods=2), pd.Timestamp("2020-01-01")):
@@ -149,6 +152,7 @@ def test_an_exported_script_uses_the_day_on_which_it_runs(rest):
     assert Path("201912/20200102.csv").read_text() == "n\n2020\n"
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.asyncio
 @pytest.mark.parametrize(("granted", "state"), [("2024", "finished"), ("{date:%Y}", "failed")])
 async def test_the_sandbox_checks_the_expanded_path(granted, state, tmp_path):

@@ -78,6 +78,7 @@ def test_a_flow_that_begins_with_read_table_runs_by_itself() -> None:
     ]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(("type", "suffix"), [("write table", ".csv"), ("report", ".report.html")])
 def test_in_a_job_the_date_in_a_name_is_the_due_date_in_its_zone(type, suffix, monkeypatch):
     monkeypatch.setenv("VGD_DUE_TIME", "2026-03-29T00:30:00+14:00")
@@ -102,6 +103,7 @@ def test_a_write_table_without_a_name_leaves_the_file_alone_that_was_read() -> N
     assert Path("in.csv").read_bytes() == CSV
 
 
+@pytest.mark.exhaustive
 def test_a_debug_node_shows_nothing_of_what_table_nodes_note_for_each_other() -> None:
     flow = Flow()
     first = flow.add("read table", id="first", path="in.csv", atStart=False, onMisfit="warn")
@@ -153,6 +155,7 @@ def store(frame: pd.DataFrame, name: str, **style: Any) -> None:
     write(frame, name, Style(**style), LocalPublishing(), Options())
 
 
+@pytest.mark.exhaustive
 def test_an_sql_node_without_a_result_is_named() -> None:
     flow = Flow()
     flow.read_table("in.csv").sql(table="t").write_table("out.csv").write_table("out.db")
@@ -171,6 +174,7 @@ def test_cells_that_begin_like_formulas_stay_text() -> None:
     assert {cell.data_type for cell in openpyxl.load_workbook("f.xlsx").active["A"]} == {"s"}
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("name", ["t.csv", "t.xlsx", "t.parquet", "t.jsonl", "t.sqlite"])
 def test_its_code_writes_the_same_table(name: str) -> None:
     frame = FORMULAS.rename(columns={"=name": "name"})[3 * (name == "t.xlsx") :]
@@ -257,6 +261,7 @@ def test_a_folder_of_fsspec_is_read(folder: Path) -> None:
         system.rm(root, recursive=True)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("name", "files"),
     [

@@ -54,6 +54,7 @@ def save_by_hand(*added, name="out.xlsx"):
     book.save(name)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("consent", "expected"), [("keep_partitions", ["N", "S", "W"]), ("remove_partitions", ["W"])]
 )
@@ -75,6 +76,7 @@ def test_an_empty_table_removes_no_partition_and_its_placeholder_needs_no_consen
     assert partitions() == ["N"]
 
 
+@pytest.mark.exhaustive
 def test_partitions_of_other_keys_can_only_be_removed():
     run(regions("N").write_table("lake", partition_by="region"))
     error = refused(regions("N").write_table("lake", partition_by="units"), "remove_partitions")
@@ -90,6 +92,7 @@ def test_a_removal_without_effect_is_refused(other):
         run(regions("N").write_table("lake", **fields))
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(("sheet", "expected"), [("Old", ["Old"]), ("Sheet1", ["Old", "Sheet1"])])
 def test_a_step_without_a_sheet_does_not_replace_a_named_one(sheet, expected):
     run(regions("N").write_table("out.xlsx", sheet="Old"))
@@ -119,6 +122,7 @@ def test_a_template_deletes_no_added_sheet():
     refused(regions("W").write_table("out.xlsx", sheet="Data", template="t.xlsx"), 'sheet "Notes"')
 
 
+@pytest.mark.exhaustive
 def test_a_template_does_not_reset_a_sheet_to_which_another_step_appends():
     run(regions("N").write_table("t.xlsx", sheet="Data"))
     save_by_hand("Log", name="t.xlsx")
@@ -136,6 +140,7 @@ def report(*names, title="Sales"):
     return regions(*names).report(title, workbook="out.xlsx", sheets_by="region")
 
 
+@pytest.mark.exhaustive
 def test_a_report_deletes_only_its_own_sheets_also_after_someone_has_saved_them():
     run(report("N", "S", "W"))
     save_by_hand()

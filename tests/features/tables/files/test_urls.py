@@ -8,6 +8,7 @@ from vgd_kernel import Flow
 from vgd_kernel.model.errors import VgdError
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("method", "fields"),
     [

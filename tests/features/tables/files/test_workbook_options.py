@@ -43,6 +43,7 @@ def writing(name, **fields):
     return flow
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("fields", [{}, {"sheet": "Added"}, {"sheet": "Old", "append": True}])
 def test_formats_become_number_formats_of_unchanged_values(fields):
     if fields:
@@ -61,6 +62,7 @@ def test_a_column_is_wide_enough_for_its_formatted_numbers():
     assert workbook().active.column_dimensions["A"].width > len("-CHF 12,345,678.00")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("column", ["day", "revenu"])
 def test_a_format_without_a_numeric_column_is_a_warning(column):
     (warning,) = run(writing("out.xlsx", formats={column: "number"}))
@@ -107,6 +109,7 @@ def test_the_date_format_applies_to_every_kind_of_date():
     ]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("name", ["out.csv", "out.json", "out.jsonl"])
 def test_appended_rows_get_the_date_format(name):
     for _ in range(2):
@@ -121,6 +124,7 @@ def contents(name):
         return [archive.read(part) for part in archive.namelist() if part.startswith("xl/")]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("name", "fields"),
     [
@@ -138,6 +142,7 @@ def test_the_exported_script_writes_the_same_file(name, fields):
     assert contents(name) == expected
 
 
+@pytest.mark.exhaustive
 def test_the_export_says_that_it_cannot_fill_a_template():
     with pytest.raises(FlowError, match="cannot fill a template"):
         writing("out.xlsx", template="t.xlsx").to_python("pandas")
@@ -156,6 +161,7 @@ def write_in_turn(sheets, turns, template_at=""):
         assert [record.text for record in live.logs() if record.level != "info"] == []
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("turns", [*map("".join, itertools.permutations("CAB"))])
 def test_new_sheets_follow_the_steps_whichever_finishes_first(turns):
     write_in_turn("CAB", turns)
@@ -164,18 +170,21 @@ def test_new_sheets_follow_the_steps_whichever_finishes_first(turns):
     assert book.active.title == "C"
 
 
+@pytest.mark.exhaustive
 def test_a_step_that_runs_later_still_gets_its_place():
     for turn in "DBAC":
         write_in_turn("ABCD", turn)
     assert workbook().sheetnames == list("ABCD")
 
 
+@pytest.mark.exhaustive
 def test_existing_sheets_never_move():
     write_in_turn("BA", "AB")
     write_in_turn("DABC", "CBAD")
     assert workbook().sheetnames == list("BADC")
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("turns", ["BAC", "CAB"])
 def test_the_steps_of_a_workbook_share_its_template(turns):
     written("t.xlsx", {"old": [0]}, sheet="Front")
@@ -183,6 +192,7 @@ def test_the_steps_of_a_workbook_share_its_template(turns):
     assert workbook().sheetnames == ["Front", *"ABC"]
 
 
+@pytest.mark.exhaustive
 def test_two_templates_for_one_workbook_are_refused():
     flow = Flow()
     for name in "ab":
@@ -193,6 +203,7 @@ def test_two_templates_for_one_workbook_are_refused():
     assert not Path("out.xlsx").exists()
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("name", "format", "advice"),
     [

@@ -68,6 +68,7 @@ def both(data: bytes, monkeypatch: pytest.MonkeyPatch) -> tuple[Any, Any]:
         return outcome(data), slow
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "header",
     ["Region,2023,\n,Q1,Q2\n", "Region,a,b\n,[kg],[kg]\n", "Region,2023,2024\n"],
@@ -82,12 +83,14 @@ def test_a_header_that_comes_again_is_left_out_with_all_its_rows(
     assert sum("repeats the header" in note for note in fast[3]) == header.count("\n")
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize("seed", range(8))
 def test_both_readers_agree(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     fast, slow = both(some_file(seed), monkeypatch)
     assert fast == slow
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("kind", ["whole", "price", "day"])
 @pytest.mark.parametrize("cell", ["NA", "NULL", "n/a", "007", "soon"])
 def test_only_the_column_with_a_late_unusual_cell_is_read_as_text(
@@ -106,6 +109,7 @@ def test_only_the_column_with_a_late_unusual_cell_is_read_as_text(
     assert {column.name for column in columns if column.values is None} == {kind, "city", "zip"}
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "last", ["10:00:00Z", "10:00:00+00:00", "10:00:00+02:00", "10:00:00", "xZ"]
 )

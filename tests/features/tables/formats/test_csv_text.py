@@ -56,6 +56,7 @@ def assert_as_pandas(table, separator=",", decimal="."):
     assert "".join(csv_text(table, separator, decimal)).split("\n") == expected.split("\n")
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(("seed", "separator"), list(enumerate(",;\t|")))
 def test_arrow_writes_usual_columns_as_pandas_does(seed, separator):
     table = usual_table(seed)
@@ -87,6 +88,7 @@ def test_other_layouts_are_left_to_pandas():
         assert_as_pandas(part)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("name", "encoding"), [("t.csv", "utf-16"), ("t.csv.gz", "utf-8-sig"), ("t.tsv", "cp1252")]
 )
@@ -99,6 +101,7 @@ def test_a_large_file_is_encoded_and_compressed_like_a_small_one(name, encoding,
     assert data == table.to_csv(index=False, sep=separator).encode(encoding)
 
 
+@pytest.mark.exhaustive
 def test_times_have_the_precision_of_their_batch():
     table = pd.DataFrame(0, range(2100), range(99)).assign(at=pd.Timestamp("2024-01-31"))
     table.loc[1500, "at"] += pd.Timedelta(seconds=1)

@@ -50,6 +50,7 @@ def run(path, **options):
     return node.output(), warnings, finished.engine.statuses()[node.id].text
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "options",
     [
@@ -68,6 +69,7 @@ def test_only_the_cells_of_the_area_are_read(options):
         assert (warnings, status) == ([], "3 rows, 2 columns")
 
 
+@pytest.mark.exhaustive
 def test_a_defined_name_is_a_range_and_a_table_may_hide_its_header():
     table, (warning,), _ = run(save(), table="Rates", on_misfit="warn")
     assert table.to_dict("list") == RATES
@@ -78,11 +80,13 @@ def test_a_defined_name_is_a_range_and_a_table_may_hide_its_header():
     }
 
 
+@pytest.mark.exhaustive
 def test_a_table_keeps_a_last_row_that_looks_like_a_note():
     table, warnings, _ = run(save(sales=[*SALES, ["Source: north", None]]), table="Sales")
     assert (len(table), warnings) == (4, [])
 
 
+@pytest.mark.exhaustive
 def test_warnings_and_traces_have_the_rows_of_the_sheet():
     save(sales=[*SALES, ["south", "many"]])
     warnings = run("book.xlsx", table="Sales", types={"sold": int}, on_misfit="warn")[1]
@@ -91,11 +95,13 @@ def test_warnings_and_traces_have_the_rows_of_the_sheet():
     assert list(last.source_rows(0)["book.xlsx"].index) == [("book.xlsx", "Q1 'final", 4)]
 
 
+@pytest.mark.exhaustive
 def test_each_file_has_its_own_extent():
     save("a.xlsx"), save("b.xlsx", SALES[:1])
     assert list(run("*.xlsx", table="Sales")[0]["sold"]) == [5, 7, 11, 5]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("options", "text"),
     [
@@ -119,6 +125,7 @@ def test_a_wrong_area_is_explained(options, text):
     assert text in str(caught.value)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("options", [{"table": "Sales"}, {"range": "A1:B2"}])
 def test_other_formats_refuse_an_area(options):
     Path("a.csv").write_text("a,b\n1,2\n")
@@ -126,6 +133,7 @@ def test_other_formats_refuse_an_area(options):
         Flow("f").read_table("a.csv", **options).sort_rows("a").output()
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("options", "rows"),
     [

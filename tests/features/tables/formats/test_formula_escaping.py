@@ -43,6 +43,7 @@ def texts_in(path):
     return pd.read_csv(path)["text"].tolist()
 
 
+@pytest.mark.exhaustive
 @BOTH_SETTINGS
 @pytest.mark.parametrize("is_streamed", [False, pytest.param(True, marks=pytest.mark.integration)])
 @pytest.mark.parametrize("keys", [[], ["key"]])
@@ -58,6 +59,7 @@ def test_the_status_counts_escaped_cells(escapes, cells, count, is_streamed, key
     assert [cell for file in sorted(Path().rglob("*.csv")) for cell in texts_in(file)] == cells
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("fields", "count"), [({}, 1), ({"escape_formulas": True}, 0), ({"escape_formulas": False}, 0)]
 )
@@ -72,6 +74,7 @@ def test_escaped_cells_are_reported_once_unless_the_call_decides(fields, count):
     assert [text.startswith("2 cells got a leading") for text in warnings] == [True] * count
 
 
+@pytest.mark.exhaustive_after(1)
 @BOTH_SETTINGS
 def test_an_append_escapes_only_the_new_rows(escapes, cells, count):
     Path("out.csv").write_text("text,n,key\n@old,1,k\n")
@@ -80,6 +83,7 @@ def test_an_append_escapes_only_the_new_rows(escapes, cells, count):
     assert texts_in("out.csv") == ["@old", *cells]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("escapes", "cells"), [(True, ESCAPED), (False, CELLS)])
 def test_an_exported_script_writes_the_same_cells(escapes, cells):
     exec(copy_flow("out.csv", escape_formulas=escapes).to_python("pandas"), {})
@@ -93,6 +97,7 @@ def test_a_header_is_escaped_but_negative_amounts_are_not():
     assert Path("out.csv").read_text() == "'=a,d,n\n-1.5,-01:00:00,-1\n"
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("cells", [CELLS, ["-", "+"], ["-", "-"], ["A", "-"]])
 def test_written_cells_are_read_back(cells):
     pd.DataFrame({"text": cells, "n": -1}).to_parquet("in.parquet")
@@ -105,6 +110,7 @@ def test_signs_that_earlier_releases_escaped_are_read_back():
     assert Flow().read_table("old.csv").output()["text"].tolist() == ["-", "+", "'-"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("path", ["out.xlsx", "out.parquet", "out.jsonl"])
 def test_the_option_is_refused_in_other_formats(path):
     with pytest.raises(RunFailedError, match="applies only to CSV files"):

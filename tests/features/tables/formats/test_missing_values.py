@@ -43,6 +43,7 @@ def test_text_keeps_a_marker_that_no_number_uses(number):
     assert (cells(reading.frame["name"]), reading.warnings) == (["Ann", "NA", "None"], [])
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(("repeats", "most_rows"), [(1, None), (9000, None), (9000, 100)])
 def test_a_quoted_marker_is_text(repeats, most_rows):
     rows = '"US",1\n"NA",NA\nNA,3\n' * repeats
@@ -77,6 +78,7 @@ def test_the_files_of_a_folder_are_judged_together(tmp_path):
     assert cells(frame["note"]) == ["late", "late", None]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("suffix", ["csv", "xlsx", "json"])
 def test_the_setting_names_the_markers(tmp_path, suffix):
     rows = pd.DataFrame({"site": ["NA", "**", "b"], "n": [1, "**", 3], "t": [1.5, 2.5, -999.0]})
@@ -98,6 +100,7 @@ def test_the_setting_is_refused_for_parquet():
         read_table(pd.DataFrame({"a": [1]}).to_parquet(), Options(na_values=("NA",)))
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("text", "markers"),
     [(BIRDS, ()), (REGIONS, ()), (BIRDS, ("male",)), ("a,n\nNA,1\nNA,NA\n", ())],

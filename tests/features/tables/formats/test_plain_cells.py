@@ -46,6 +46,7 @@ def outcomes(families, odd_cells, seed):
         yield cells, values, typed.rule, typed.misfits, typed.expected, typed.remark
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("seed", range(8))
 def test_plain_numbers_are_read_as_by_the_general_parser(seed, monkeypatch):
     monkeypatch.setattr(numbers, "_FIRST_CELLS", 3)
@@ -54,6 +55,7 @@ def test_plain_numbers_are_read_as_by_the_general_parser(seed, monkeypatch):
     assert fast == list(outcomes(NUMBERS, ODD_NUMBERS, seed))
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("seed", range(4))
 def test_dates_with_markers_are_read_as_by_the_general_parser(seed, monkeypatch):
     fast = list(outcomes(DATES, ODD_DATES, seed))

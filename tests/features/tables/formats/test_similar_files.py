@@ -61,6 +61,7 @@ def check_seed(folder, seed, monkeypatch):
         assert_same(folder, options)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("seed", range(10))
 def test_a_varied_folder_reads_the_same(tmp_path, seed, monkeypatch):
     check_seed(tmp_path, seed, monkeypatch)
@@ -74,6 +75,7 @@ def test_many_varied_folders_read_the_same(tmp_path, first, monkeypatch):
         check_seed(folder, seed, monkeypatch)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "text",
     [
@@ -92,6 +94,7 @@ def test_files_that_differ_only_in_their_spelling_are_read_together(tmp_path, te
     assert run_lengths(write(tmp_path, ROWS, ROWS, text, ROWS), file_column="file") == [1, 3]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("text", "remark"),
     [
@@ -110,6 +113,7 @@ def test_only_the_file_with_a_remark_is_read_alone(tmp_path, text, remark):
     assert any(each.startswith(remark) for each in reading.notes + reading.warnings)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(("clear", "unclear"), [("2,5", "1,250"), ("13/01/2024", "02/01/2024")])
 def test_an_ambiguous_file_borrows_its_notation_with_a_note(tmp_path, clear, unclear):
     cells = (clear, clear, clear, unclear, clear)
@@ -118,6 +122,7 @@ def test_an_ambiguous_file_borrows_its_notation_with_a_note(tmp_path, clear, unc
     assert note.startswith('3.csv: Column "x" is ambiguous, and was read with')
 
 
+@pytest.mark.exhaustive
 def test_files_of_a_run_are_read_again_if_another_has_text_for_their_numbers(tmp_path):
     write(tmp_path, *["n,code\n1,10\n"] * 3, "n,code\n1,007\n")
     assert run_lengths(tmp_path) == [1, 1, 1, 1]
@@ -139,6 +144,7 @@ def test_the_first_damaged_file_is_reported(tmp_path):
     assert outcome(read_table, tmp_path, Options()).startswith("2.csv: line 6 has an unclosed")
 
 
+@pytest.mark.exhaustive
 def test_partitions_keep_their_keys(tmp_path):
     for year in (2023, 2024):
         (folder := tmp_path / f"year={year}").mkdir()
@@ -146,6 +152,7 @@ def test_partitions_keep_their_keys(tmp_path):
     assert run_lengths(tmp_path) == [1, 2, 3]
 
 
+@pytest.mark.exhaustive
 def test_the_exported_script_gives_the_same_table(tmp_path):
     options = Options(file_column="file")
     write(tmp_path, ROWS, ROWS, ROWS.replace("230", ""), ROWS.replace("Bonn", '"a, b"'))

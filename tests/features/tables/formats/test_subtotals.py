@@ -61,6 +61,7 @@ def units(path="a.csv", **options):
     return msg["payload"]["units"][0], msg.get("warnings", [])
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize("name", SUBTOTALS)
 def test_subtotals_are_skipped_with_a_note(name):
     reading = read(SUBTOTALS[name])
@@ -69,6 +70,7 @@ def test_subtotals_are_skipped_with_a_note(name):
     assert any(note.startswith("Skipped as totals: row") for note in reading.notes)
 
 
+@pytest.mark.exhaustive
 def test_the_other_rows_keep_their_lines_and_get_their_own_types():
     reading = read(SUBTOTALS["years"])
 
@@ -76,6 +78,7 @@ def test_the_other_rows_keep_their_lines_and_get_their_own_types():
     assert reading.frame["year"].tolist() == [2023, 2023, 2024, 2024]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("name", ["grand total", "years", "nested"])
 def test_a_workbook_follows_the_same_rule(name):
     book = openpyxl.Workbook()
@@ -92,6 +95,7 @@ def test_no_footer_rows_keeps_every_row():
     assert (len(reading.frame), reading.warnings) == (7, [])
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "text",
     [
@@ -107,6 +111,7 @@ def test_the_category_total_stays_with_one_warning(text):
     assert ["may be a total" in warning for warning in reading.warnings] == [True]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "rows",
     [
@@ -123,6 +128,7 @@ def test_names_with_the_word_total_are_data(rows):
     assert (len(reading.frame), reading.warnings) == (rows.count("\n"), [])
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("text", "row"),
     [
@@ -145,6 +151,7 @@ def test_a_total_that_does_not_add_up_fails_until_the_footer_is_set(text, row):
     assert row in read(text, footer_rows=keep).lines
 
 
+@pytest.mark.exhaustive
 def test_every_file_of_a_folder_is_checked():
     Path("in").mkdir()
     for name, text in enumerate([HEAD + NORTH, HEAD + SOUTH, SUBTOTALS["above"], HEAD + NORTH]):
@@ -153,12 +160,14 @@ def test_every_file_of_a_folder_is_checked():
     assert units("in") == (27, [])
 
 
+@pytest.mark.exhaustive
 def test_a_quoted_marker_stays_in_its_row():
     text = f'{HEAD}North,NA,NA\n{NORTH}North Total,,3\nSouth,"NA",9\nSouth Total,,9\n'
 
     assert read(text).frame["item"].fillna("").tolist() == ["", "a", "b", "NA"]
 
 
+@pytest.mark.exhaustive
 def test_rows_can_be_appended_below_a_total_that_does_not_add_up():
     Path("a.csv").write_text(HEAD + NORTH)
     Path("log.csv").write_text(f"{HEAD}{SOUTH}Total,,1\n")
@@ -213,6 +222,7 @@ def test_skipping_the_total_is_not_advised_if_the_rows_hold_it_twice():
 JOURNAL = "account,debit,units\nBank,50,{0}\nFees,{0},50\nRent,20,{0}\nBank,{0},20\n"
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("gap", ["", "-"])
 @pytest.mark.parametrize("notes", ["", "Generated On: 06/03/2025,,\n", "By Ann,,\n\nPage 1,,\n"])
 def test_a_total_without_a_label_is_skipped_if_it_adds_up(gap, notes):

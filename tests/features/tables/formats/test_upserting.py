@@ -48,6 +48,7 @@ def test_a_key_that_a_crash_has_left_twice_is_repaired():
     assert stored() == [(1, "b"), (2, "a")]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("keys", [("shop", "id"), ("shop",)])
 def test_a_partition_column_may_be_a_key(keys):
     store(keys, id=[1, 1, 2], n=0, shop=["a", "b", "c"])
@@ -55,6 +56,7 @@ def test_a_partition_column_may_be_a_key(keys):
     assert stored() == [(1, 0, "b"), (1, 9, "a"), (2, 0, "c")]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("old", "new"),
     [
@@ -73,6 +75,7 @@ def test_keys_match_by_value(old, new):
     assert files() == ["out/shop=b/part-0.parquet"]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("ids", "error"),
     [([2, 2], "same key"), ([2, None], "is empty in 1 row"), (["1", "2"], "int64 in the stored")],
@@ -131,6 +134,7 @@ def test_a_column_widens_in_all_files(place, old, new, expected):
     assert len({parquet.read_schema(file).field("cell").type for file in files()}) <= 1
 
 
+@pytest.mark.exhaustive
 def test_the_partitions_of_one_write_share_their_fields_and_all_get_a_new_column():
     assert store(id=[1, 2, 3], meta=[None, {"a": 1}, {"b": 2}], shop=["a", "b", "c"]) == []
     assert store(id=[4], meta=[None], note=["x"], shop=["d"]) == []
@@ -139,6 +143,7 @@ def test_the_partitions_of_one_write_share_their_fields_and_all_get_a_new_column
     assert table["note"].to_pylist() == [None, None, None, "x"]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(("old", "new"), [({"a": 1}, "text"), (2**60 + 1, 0.5)])
 def test_a_conflict_names_the_folder_and_changes_nothing(old, new):
     store(id=[1], cell=[old], shop=["a"])

@@ -11,6 +11,7 @@ from vgd_kernel.features.tables.preview import FieldError
 pytestmark = pytest.mark.filterwarnings("ignore:`q?cut` is deprecated")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.filterwarnings("ignore:invalid value encountered in arc")  # NumPy, in the script
 def test_angles_are_as_in_polars():
     assert_as_polars(
@@ -36,6 +37,7 @@ def test_cut_is_as_in_polars():
     )
 
 
+@pytest.mark.exhaustive
 def test_qcut_is_as_in_polars():
     labels = ["low", "medium", "high"]
     assert_as_polars(
@@ -46,6 +48,7 @@ def test_qcut_is_as_in_polars():
     )
 
 
+@pytest.mark.exhaustive
 def test_groups_of_bins_are_in_their_order():
     def size(col):
         return col("n").cut([0, 3], labels=["low", "medium", "high"]).alias("size")

@@ -152,6 +152,7 @@ def test_text_is_parsed_without_a_format_with_offsets_and_as_times():
     )
 
 
+@pytest.mark.exhaustive
 @pytest.mark.usefixtures("in_empty_folder")
 def test_what_the_reader_has_converted_is_parsed_again():
     Path("a.csv").write_text("sold,packed\n31/01/2024,20240131\n01/02/2024,20240201\n")
@@ -161,6 +162,7 @@ def test_what_the_reader_has_converted_is_parsed_again():
     assert result.to_pydict() == {"sold": days, "packed": days}
 
 
+@pytest.mark.exhaustive_after(3)
 @pytest.mark.parametrize(
     ("formula", "message"),
     [
@@ -184,6 +186,7 @@ def test_an_error_says_what_to_do(formula, message):
         )
 
 
+@pytest.mark.exhaustive
 def test_round_is_as_in_polars():
     start = datetime.datetime.fromisoformat("2023-01-01")
     moments = [start + datetime.timedelta(hours=36 * at) for at in range(300)]

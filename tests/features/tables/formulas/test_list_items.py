@@ -27,6 +27,7 @@ def test_the_items_of_split_text_are_as_in_polars():
     )
 
 
+@pytest.mark.exhaustive
 def test_lists_of_numbers_are_as_in_polars():
     table = random_table().with_columns(
         counts=pl.Series([[3, None, 1, 3], [], None, [None], [-2]] * 8),

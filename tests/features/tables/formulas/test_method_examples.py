@@ -44,6 +44,7 @@ def test_every_method_has_an_example_that_calls_it():
         assert f"{call}(" in shown_example(method), f"{name} has no example. Run `make fix`."
 
 
+@pytest.mark.exhaustive_after(10)
 @pytest.mark.parametrize("name", METHODS)
 def test_an_example_prints_what_the_help_shows(name, capsys, caplog):
     help_text = pydoc.render_doc(METHODS[name], renderer=pydoc.plaintext)
@@ -105,6 +106,7 @@ def test_a_method_gives_the_result_of_polars_unless_its_example_shows_a_differen
     assert not differing, "Show and explain the difference in method_examples.ini."
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("name", ["round", "ne", "n_unique", "is_finite", "col.date", "qcut"])
 def test_the_comparison_with_polars_finds_a_known_difference(name):
     assert differs_from_polars(CALLS[name][-1])

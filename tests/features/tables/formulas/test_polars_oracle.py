@@ -7,6 +7,7 @@ from polars_oracle import assert_as_polars, assert_steps_as_polars
 from vgd_kernel import col
 
 
+@pytest.mark.exhaustive
 def test_released_functions_that_polars_has_give_its_results():
     assert_as_polars(
         lambda col: col("units") * col("price"),
@@ -22,6 +23,7 @@ def test_a_step_gives_the_rows_of_polars():
     )
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("expression", "streams", "difference"),
     [

@@ -15,6 +15,7 @@ from vgd_kernel.features.tables.formulas.parser import parse
 pytestmark = pytest.mark.usefixtures("in_empty_folder")
 
 
+@pytest.mark.exhaustive_after(4)
 @pytest.mark.parametrize(
     ("cells", "old", "new", "expected"),
     [
@@ -60,6 +61,7 @@ def test_the_stored_formula_still_replaces_digits():
     assert repr(expression_of(parse("replace_value(x, 0, 1)"))) == 'col("x").replace(0, 1)'
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.starts("python")
 @pytest.mark.parametrize(
     ("cells", "expression", "count"),
@@ -80,6 +82,7 @@ def test_a_text_that_occurs_only_inside_cells_warns(is_streamed, cells, expressi
     assert "runs in memory" not in log
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.starts("python")
 @pytest.mark.parametrize(
     "step",

@@ -27,6 +27,7 @@ IN_PANDAS = [
 WAYS = pytest.mark.parametrize(("statistics", "streams"), [(STREAMED, True), (IN_PANDAS, False)])
 
 
+@pytest.mark.exhaustive_after(1)
 @WAYS
 def test_statistics_of_groups_are_as_in_polars(statistics, streams):
     def named(col):
@@ -39,6 +40,7 @@ def test_statistics_of_groups_are_as_in_polars(statistics, streams):
     )
 
 
+@pytest.mark.exhaustive
 @WAYS
 def test_statistics_of_windows_and_columns_are_as_in_polars(statistics, streams):
     def named(col):
@@ -54,6 +56,7 @@ def test_statistics_of_windows_and_columns_are_as_in_polars(statistics, streams)
     )
 
 
+@pytest.mark.exhaustive
 def test_any_value_is_one_that_is_not_missing():
     first = pl.col("word").first(ignore_nulls=True)
     assert_as_polars((col("word").any_value().over("city"), first.over("city")))

@@ -31,6 +31,7 @@ def test_a_code_is_tested_split_and_converted():
     )
 
 
+@pytest.mark.exhaustive
 def test_a_negated_test_drops_empty_cells():
     assert_steps_as_polars(
         lambda table: table.filter_rows(~col("word").str.contains("p") | (col("n") > 4)),
@@ -38,6 +39,7 @@ def test_a_negated_test_drops_empty_cells():
     )
 
 
+@pytest.mark.exhaustive
 def test_the_strings_of_a_group_are_joined():
     assert_steps_as_polars(
         lambda table: table.group_rows(
@@ -159,6 +161,7 @@ def test_lists():
     )
 
 
+@pytest.mark.exhaustive
 def test_lists_of_numbers_run_in_memory():
     assert_as_polars(
         lambda col: col("sizes").list.first() + col("sizes").list.contains(2),

@@ -42,6 +42,7 @@ def test_dates_may_be_written_as_in_sql():
     assert list(table["result"]) == [True, False, False]
 
 
+@pytest.mark.exhaustive_after(5)
 @pytest.mark.parametrize(
     ("expression", "marked", "told"),
     [
@@ -94,6 +95,7 @@ def test_wrong_syntax_is_found_before_the_flow_starts():
         FilterRows.parse({"id": "f", "mode": "expression", "expression": "n >"})
 
 
+@pytest.mark.exhaustive
 def test_the_longest_and_the_deepest_expression_work():
     assert added("n" + "+n" * 199)["result"][0] == 600
     assert added("abs(" * 20 + "n" + ")" * 20)["result"][1] == 1

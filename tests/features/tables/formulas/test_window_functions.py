@@ -105,6 +105,7 @@ def cases(windows):
     ]
 
 
+@pytest.mark.exhaustive
 def test_a_share_of_the_group_and_a_running_total_are_as_in_polars():
     assert_as_polars(
         lambda col: col("id") / col("id").sum().over("city"),

@@ -39,6 +39,7 @@ CASES = {
 }
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize("case", CASES)
 def test_a_step_returns_the_rows_that_it_has_removed(orders, case, is_streamed):
     add_step, ids = CASES[case]
@@ -60,6 +61,7 @@ def test_rows_with_the_same_label_are_told_apart():
     assert list(step.dropped_rows()["n"]) == [2]
 
 
+@pytest.mark.exhaustive
 def test_changing_the_dropped_rows_changes_nothing_else(orders):
     step = orders.filter_rows(col("id") > 9)
     dropped = step.dropped_rows()
@@ -67,6 +69,7 @@ def test_changing_the_dropped_rows_changes_nothing_else(orders):
     assert list(step.dropped_rows()["id"]) == [1, 2, 3, 4]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("how", ["left", "outer", "anti"])
 def test_a_join_returns_the_unmatched_rows_of_each_side(orders, how, is_streamed):
     join = join_shops(orders, how=how)
@@ -75,6 +78,7 @@ def test_a_join_returns_the_unmatched_rows_of_each_side(orders, how, is_streamed
     assert views(join)[-2:] == ("unmatched-left", "unmatched-right")
 
 
+@pytest.mark.exhaustive
 def test_unmatched_rows_follow_the_options_of_the_join(orders):
     assert list(join_shops(orders, ignore_case=True).unmatched_rows()["id"]) == [3]
     nearest = join_shops(orders, on={"id": "opened"}, how="asof")
@@ -82,6 +86,7 @@ def test_unmatched_rows_follow_the_options_of_the_join(orders):
     assert list(nearest.unmatched_rows("right")["name"]) == ["c"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("options", "ids"), [({}, [2, 3]), ({"on": {"id": "opened"}, "how": "asof"}, [1])]
 )
@@ -93,6 +98,7 @@ def test_a_join_that_failed_returns_the_rows_that_caused_it(orders, options, ids
     assert list(join.unmatched_rows()["id"]) == ids
 
 
+@pytest.mark.exhaustive
 def test_a_question_that_does_not_apply_is_refused(orders):
     with pytest.raises(FlowError, match="is a source"):
         orders.dropped_rows()

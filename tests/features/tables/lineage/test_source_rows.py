@@ -109,12 +109,14 @@ CASES = {
 }
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize("case", CASES)
 def test_a_trace_follows_a_step(sales, case, is_streamed):
     add_steps, expected = CASES[case]
     assert all_numbers(add_steps(sales)) == expected
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("how", "expected"),
     [
@@ -128,6 +130,7 @@ def test_a_joined_row_leads_to_its_pair(sales, how, expected, is_streamed):
     assert list(zip(all_numbers(join), all_numbers(join, "shops.csv"), strict=True)) == expected
 
 
+@pytest.mark.exhaustive
 def test_two_branches_of_one_source_give_one_table(sales):
     totals = sales.group_rows("shop", total=col("units").sum())
     sources = sales.join_tables(totals, on="shop").source_rows(0)
@@ -135,6 +138,7 @@ def test_two_branches_of_one_source_give_one_table(sales):
     assert list(sources["sales.csv"]["units"]) == [5, 7]
 
 
+@pytest.mark.exhaustive
 def test_appended_tables_keep_their_order(sales):
     shops = sales.flow.read_table("shops.csv").select_columns("shop")
     branches = [shops, sales.select_columns("shop")]
@@ -143,6 +147,7 @@ def test_appended_tables_keep_their_order(sales):
     assert (numbers(both, 3), numbers(both, 3, "shops.csv")) == ([2], [])
 
 
+@pytest.mark.exhaustive
 def test_rows_have_their_sheet_and_number_below_a_title(in_empty_folder):
     book = Workbook()
     book.active.title = "2025"
@@ -172,6 +177,7 @@ def test_a_cell_with_line_breaks_is_one_row_as_in_a_spreadsheet(in_empty_folder,
     assert numbers(Flow().read_table("notes.csv"), [0, 1], "notes.csv") == [2, 4]
 
 
+@pytest.mark.exhaustive
 def test_a_trace_stops_at_code_and_does_not_run_it_again(sales):
     def reverse(table):
         with open("calls.txt", "a") as calls:  # noqa: PTH123 - the function takes no imports along
@@ -202,6 +208,7 @@ SUBFLOW = [
 ]  # fmt: skip
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("first", ["run", "subflow's output", "nothing"])
 def test_a_trace_passes_through_a_subflow(sales, first):
     flow = Flow.from_json(json.dumps(SUBFLOW))
@@ -213,6 +220,7 @@ def test_a_trace_passes_through_a_subflow(sales, first):
     assert all_numbers(flow["inner"]) == [[2], [5], [6]]
 
 
+@pytest.mark.exhaustive
 def test_pinned_data_is_a_source(sales):
     large = sales.filter_rows(col("units") > 2, name="large")
     totals = large.group_rows("shop")
@@ -220,6 +228,7 @@ def test_pinned_data_is_a_source(sales):
     assert numbers(totals, 0, "large") == [1, 3]
 
 
+@pytest.mark.exhaustive
 def test_a_trace_of_a_stream_follows_its_last_table():
     flow = Flow()
     large = flow.add("filter rows", mode="expression", expression="n > 1")
@@ -249,6 +258,7 @@ def test_a_trace_follows_a_changed_file(sales):
     assert not sources.notes
 
 
+@pytest.mark.exhaustive
 def test_a_trace_follows_an_edit(sales):
     large = sales.filter_rows(col("units") > 6)
     totals = large.group_rows(n=col("units").sum())
@@ -257,6 +267,7 @@ def test_a_trace_follows_an_edit(sales):
     assert numbers(totals, 0) == [2, 5]
 
 
+@pytest.mark.exhaustive
 def test_a_trace_passes_a_step_that_another_branch_has_run_again(sales, is_streamed):
     large = sales.filter_rows(col("units") > 4)
     first, second = large.group_rows("shop"), large.group_rows("day")
@@ -278,6 +289,7 @@ def test_a_trace_stops_at_a_step_that_now_has_another_result(sales):
     assert "it has run again since" in trace.notes[0]
 
 
+@pytest.mark.exhaustive
 def test_tables_that_were_too_large_to_retain_are_computed_again(in_empty_folder, monkeypatch):
     monkeypatch.setattr(retention, "BACKGROUND_BYTES", 100_000)
     pd.DataFrame({"n": range(20_000)}).to_csv("sales.csv", index=False)
@@ -314,6 +326,7 @@ def test_a_streamed_chain_is_traced_in_the_order_of_its_result(in_empty_folder):
     assert set(sources["shops.csv"]["number"]) == set(rows["number"].iloc[[7, -1]])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("position", "error"),
     [(5, "no row at position 5. The table has 5 rows"), ("a", "expected an integer")],

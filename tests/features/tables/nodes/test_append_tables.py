@@ -41,11 +41,13 @@ def test_a_later_wire_brings_a_later_table(flow):
     assert names(flow) == "cba"
 
 
+@pytest.mark.exhaustive
 def test_a_stated_order_comes_first(flow):
     flow.gather(flow["c"], flow["a"], flow["b"]).append_tables(id="all", order=[flow["b"]])
     assert names(flow) == "bca"
 
 
+@pytest.mark.exhaustive
 def test_a_subflow_keeps_its_place(flow):
     output = {"wires": [{"id": "inner", "port": 0}]}
     flow.place("subflow", id="sub", out=[output], **{"in": []})
@@ -55,6 +57,7 @@ def test_a_subflow_keeps_its_place(flow):
     assert names(flow) == "ba"
 
 
+@pytest.mark.exhaustive
 def test_the_canvas_writes_its_order_as_that_of_gather(in_empty_folder, monkeypatch):
     source = (
         'from vgd_kernel import Flow\nflow = Flow("x")\n'
@@ -72,6 +75,7 @@ def test_the_canvas_writes_its_order_as_that_of_gather(in_empty_folder, monkeypa
     assert book.code.endswith('.append_tables(name="all")')
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.starts("python")
 def test_names_that_differ_only_in_case_fail(is_streamed, flow):
     Path("b.csv").write_text("Name\nb\n")
@@ -82,6 +86,7 @@ def test_names_that_differ_only_in_case_fail(is_streamed, flow):
     assert not Path("out.csv").exists()
 
 
+@pytest.mark.exhaustive
 def test_an_exported_script_refuses_them_too(flow):
     flow.gather(flow["a"], flow["b"]).append_tables()
     script = {"__name__": "__main__"}

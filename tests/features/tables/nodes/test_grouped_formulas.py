@@ -66,6 +66,7 @@ def aggregates(col, rows):
     }
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("keys", [["city"], []])
 def test_formulas_of_aggregates_of_formulas_give_the_results_of_polars(keys, seed):
@@ -82,6 +83,7 @@ def test_formulas_of_aggregates_of_formulas_give_the_results_of_polars(keys, see
     )
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_mode_may_be_empty_and_is_the_earliest_of_tied_values(seed):
     names = ["units", "price", "word", "paid", "day"]
@@ -96,6 +98,7 @@ def test_a_mode_may_be_empty_and_is_the_earliest_of_tied_values(seed):
     )
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", SEEDS)
 def test_keys_keep_their_order_and_aggregates_see_the_column_that_a_key_replaces(seed):
     assert_steps_as_polars(
@@ -116,6 +119,7 @@ def test_keys_keep_their_order_and_aggregates_see_the_column_that_a_key_replaces
     )
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", SEEDS)
 def test_an_aggregate_inside_an_aggregate_is_that_of_the_group(seed):
     def nested(col):
@@ -131,6 +135,7 @@ def test_an_aggregate_inside_an_aggregate_is_that_of_the_group(seed):
     )
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", SEEDS)
 def test_rows_are_sorted_by_formulas_as_in_polars(seed):
     assert_steps_as_polars(
@@ -176,6 +181,7 @@ def test_the_function_of_a_pivot_aggregates_a_row_wise_formula():
     assert step.apply(SALES)[0].to_dict("records") == [{"a": 60, "b": 0}]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("fill", "expected"), [("zero", 0), ("previous", 10), ("empty", -1)])
 def test_resample_fills_the_results_of_formulas(fill, expected):
     fields = fields_of(

@@ -24,6 +24,7 @@ ONLY_LEFT = [("b", 2, None), (None, 3, None)]
 ONLY_RIGHT = [("c", None, 30), (None, None, 40)]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("how", "expected"),
     [
@@ -135,6 +136,7 @@ def test_tables_do_not_pile_up_without_a_partner():
     assert len(matcher.tables) == MAX_WAITING
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("how", ["left", "right", "outer"])
 def test_a_join_that_keeps_its_rows_warns_when_none_has_a_match(how):
     join = JoinTables(how=how)
@@ -179,6 +181,7 @@ def test_a_second_table_that_is_no_longer_wired_is_an_error_and_no_endless_wait(
     assert 'Every input has received a table, but none came from "gone"' in text
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("ours", "theirs"),
     [("+010.0", "10"), ("-00.50", "-0.5"), ("0.", "00"), (" a\u202f b", "A B"), ("Maß", "MASS")],

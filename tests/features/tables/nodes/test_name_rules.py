@@ -20,6 +20,7 @@ def names_after(names, **arguments):
     return list(step.apply(pd.DataFrame(columns=names))[0])
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("rules", "expected"),
     [
@@ -66,6 +67,7 @@ def test_a_saved_flow_renames_a_column_that_arrives_later():
     assert list(Flow.load("a.flow.json")["select-columns"].output()) == ["unit_price", "tax_rate"]
 
 
+@pytest.mark.exhaustive
 def test_a_large_file_gives_the_same_names():
     assert_steps_as_polars(
         lambda rows: rows.select_columns("id", "city", rename_all="uppercase"),

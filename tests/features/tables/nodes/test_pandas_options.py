@@ -61,6 +61,7 @@ GROUPINGS = {
 }
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("name", GROUPINGS)
 def test_rows_with_an_empty_key_are_dropped_and_accounted_for(orders, name):
     add_step, dropped, behind_first = GROUPINGS[name]
@@ -81,6 +82,7 @@ def test_dropna_gives_the_groups_of_pandas(orders, is_streamed):
     assert cells(step.output()) == cells(expected)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("name", GROUPINGS)
 def test_dropna_may_leave_no_rows(orders, name):
     step = GROUPINGS[name][0](orders.filter_rows(col("id") == GROUPINGS[name][1][0]))
@@ -114,6 +116,7 @@ def test_suffixes_and_both_keys_give_the_merge_of_pandas(orders, is_streamed, ho
     assert all(result[name].dtype.kind == "i" for name in ("id", "price_x"))
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("options", "columns"),
     [

@@ -74,6 +74,7 @@ def test_a_lambda_brings_its_helpers_and_imports():
     assert units(step) == [103, 105]
 
 
+@pytest.mark.exhaustive
 def test_the_default_code_passes_the_table_on():
     assert units(sales().pipe()) == [3, 5]
 
@@ -107,6 +108,7 @@ def test_code_that_cannot_run_is_refused(code, advice):
         sales().pipe(code)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("result", "advice"),
     [
@@ -120,6 +122,7 @@ def test_a_result_that_is_not_a_table_is_an_error(result, advice):
     assert advice in error_of(sales().pipe(f"def handle(df):\n    return {result}"))
 
 
+@pytest.mark.exhaustive
 def test_a_series_becomes_a_table():
     step = sales().pipe(lambda df: df.groupby("region")["units"].sum()).sort_rows("region")
     assert messages(step)[0]["payload"].to_dict("records") == ROWS
@@ -138,6 +141,7 @@ def test_changing_the_input_in_place_affects_no_other_branch():
     assert sibling["payload"].to_dict("list") == {"units": [3, 5], "tags": [["a"], ["b"]]}
 
 
+@pytest.mark.exhaustive
 def test_declared_types_survive_a_merge():
     prices = pa.array([Decimal("1.50")], pa.decimal128(9, 2))
     pq.write_table(pa.table({"id": [1], "price": prices}), "in.parquet")
@@ -147,6 +151,7 @@ def test_declared_types_survive_a_merge():
     assert pq.read_table("out.parquet")["price"].type == pa.decimal128(9, 2)
 
 
+@pytest.mark.exhaustive
 def test_env_reads_a_flow_parameter_in_pipe_and_in_a_thread():
     source = sales()
     source.flow["tab"].configure(parameters={"factor": 3})
@@ -195,6 +200,7 @@ def test_a_users_own_type_named_pipe_wins():
     assert step.config == OwnPipe(material="copper")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("call", ["pipe(scale)", "pipe(scale, factor=3)"])
 def test_a_canvas_edit_of_the_code_rewrites_the_def(monkeypatch, tmp_path, call):
     monkeypatch.setenv("VGD_STATE_DIR", str(tmp_path / "state"))
@@ -217,10 +223,12 @@ def test_a_canvas_edit_of_the_code_rewrites_the_def(monkeypatch, tmp_path, call)
 # The python node
 
 
+@pytest.mark.exhaustive
 def test_python_passes_a_table_to_an_annotated_function():
     assert units(sales().python(annotated)) == [6, 10]
 
 
+@pytest.mark.exhaustive
 def test_an_annotated_function_can_use_the_event_loop():
     code = "async def handle(df: 'pd.DataFrame'):\n    flow.set('n', len(df))\n    return df[1:]"
     assert units(sales().python(code)) == [5]
@@ -244,6 +252,7 @@ def test_only_the_annotation_makes_a_table_function(code, is_table_function):
     assert takes_table(code) is is_table_function
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("run_in", ["loop", "thread"])
 @pytest.mark.parametrize(
     ("expression", "names_pipe"),
@@ -265,6 +274,7 @@ def test_a_function_that_expected_a_table_gets_advice(expression, names_pipe, ru
     assert ("use pipe(function)" in error) is names_pipe
 
 
+@pytest.mark.exhaustive
 def test_a_payload_that_is_not_a_table_gets_no_advice():
     step = Flow("f").inject({"units": 1}, once=True).python("return msg['units']")
     assert error_of(step) == "KeyError: 'units' (line 1)"

@@ -63,6 +63,7 @@ def test_a_function_without_a_table_is_a_source_that_runs_once():
     assert not source.flow.check()
 
 
+@pytest.mark.exhaustive
 def test_a_source_waits_for_the_steps_before_it():
     first, second = sources(1, 2)
     first.flow.after(first, second).pipe(load)
@@ -70,6 +71,7 @@ def test_a_source_waits_for_the_steps_before_it():
     assert Path("calls.txt").read_text() == "x"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "code", ["def handle(df=None): return df", "def handle(*df): return df[0]"]
 )
@@ -83,6 +85,7 @@ def test_a_function_that_can_take_a_table_still_waits_for_one(code):
     assert msg.keys() == {"payload", "_msgid"}
 
 
+@pytest.mark.exhaustive
 def test_a_function_with_only_defaults_is_told_how_to_become_a_source():
     with pytest.raises(FlowError, match=r"pipe\(lambda: "):
         Flow("f").pipe(numbers).output()
@@ -92,6 +95,7 @@ def test_a_function_with_only_defaults_is_told_how_to_become_a_source():
     assert "pipe(lambda: " in str(one.flow.check()[0])
 
 
+@pytest.mark.exhaustive
 def test_a_failed_source_is_caught_or_retried():
     flow = Flow("f")
     retried, caught = flow.pipe(flaky, retries=1, retry_delay_s=0), flow.catch().debug()
@@ -107,6 +111,7 @@ def test_a_pinned_source_does_not_run():
     assert len(source.sort_rows("n").output()) == 3
 
 
+@pytest.mark.exhaustive
 def test_a_trace_ends_at_a_source():
     last = Flow("f").pipe(load).sort_rows("n", descending=True)
     assert [list(rows["n"]) for rows in last.source_rows(0).values()] == [[2]]
@@ -125,6 +130,7 @@ def test_tables_arrive_in_the_order_of_the_call():
     assert row(step)["tables"] == 8
 
 
+@pytest.mark.exhaustive
 def test_there_need_not_be_a_first_table():
     one, two = sources(1, 2)
     assert row(one.flow.pipe(sizes, two, other=one)) == {"positional": [2], "other": 1}
@@ -148,18 +154,21 @@ def test_a_failed_input_stops_the_step():
     assert not Path("calls.txt").exists()
 
 
+@pytest.mark.exhaustive
 def test_a_retry_gets_all_tables_again():
     one, two = sources(1, 2)
     step = one.pipe(lambda a, b: flaky() * len(a) + len(b), two, retries=1, retry_delay_s=0)
     assert list(step.output()["n"]) == [3]
 
 
+@pytest.mark.exhaustive
 def test_an_empty_list_does_not_hide_the_further_tables():
     (two,) = sources(2)
     empty = two.flow.inject([], once=True)
     assert len(empty.pipe(lambda a, b: pd.concat([a, b]), two).output()) == 2
 
 
+@pytest.mark.exhaustive
 def test_a_pinned_step_sends_its_table_once():
     one, two = sources(1, 2)
     step = one.pipe(sizes, two)
@@ -174,6 +183,7 @@ def test_other_values_are_passed_by_keyword():
         sources(1)[0].pipe(sizes, 2)
 
 
+@pytest.mark.exhaustive
 def test_without_further_tables_each_wire_is_handled_by_itself():
     one, two = sources(1, 2)
     step = one.flow.gather(one, two).pipe(sizes)
@@ -201,6 +211,7 @@ def test_a_table_without_a_wire_is_reported_and_exported():
     assert names["flow"].entries() == one.flow.entries()
 
 
+@pytest.mark.exhaustive
 def test_further_tables_work_inside_a_subflow():
     one, two, three = sources(1, 2, 3)
     step = one.pipe(sizes, two, extra=three)

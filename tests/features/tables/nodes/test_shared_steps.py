@@ -31,6 +31,7 @@ STEPS = {
 }
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(("step", "runs"), STEPS.values(), ids=STEPS)
 def test_different_messages_are_merged_only_after_a_write_or_code(flow, step, runs):
     start = flow.inject(once=True)
@@ -48,6 +49,7 @@ FILE_STEPS = {
 }
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("step", FILE_STEPS.values(), ids=FILE_STEPS)
 def test_what_steps_note_about_their_work_does_not_repeat_a_shared_step(flow, tmp_path, step):
     (tmp_path / "returns.csv").write_text("units\n1\n2\n")
@@ -57,6 +59,7 @@ def test_what_steps_note_about_their_work_does_not_repeat_a_shared_step(flow, tm
     assert (tmp_path / "all.csv").read_text() == "units\n3\n"
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("name", ["topic", "filename", "sql", "warnings"])
 def test_branches_that_set_a_property_after_a_file_each_get_a_result(flow, name):
     table = flow.read_table("sales.csv")
@@ -77,6 +80,7 @@ def test_messages_that_differ_only_in_their_payload_run_the_step_once(flow):
     assert topics_after(flow.sql("SELECT 1"), *branches) == ["a", "b"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(("wait", "runs"), [(None, 1), (True, 1), (False, 2)])
 def test_waiting_can_be_turned_off(flow, wait, runs):
     start = flow.inject(once=True)

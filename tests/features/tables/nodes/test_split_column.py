@@ -11,6 +11,7 @@ from vgd_kernel.toolkit.builder.symbols import NodeArgumentError
 pytestmark = pytest.mark.usefixtures("in_empty_folder")
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.starts("python")
 @pytest.mark.parametrize(
     ("cells", "separator", "first", "rest"),
@@ -38,6 +39,7 @@ def test_the_script_splits_once_and_a_part_may_replace_its_column():
     assert script.count("= split_columns(") == 1
 
 
+@pytest.mark.exhaustive
 def test_a_table_without_rows_gets_the_columns():
     rows = source(x=["a-b"]).filter_rows(col("x") == "c")
     assert list(rows.split_column("x", "-", into=["y", "z"]).output()) == ["x", "y", "z"]

@@ -84,6 +84,7 @@ RULES = [
 ]
 
 
+@pytest.mark.exhaustive_after(1)
 @every_typing
 def test_a_rule_keeps_its_rows_and_removing_keeps_all_the_others(sales):
     for one, ids in RULES:
@@ -123,6 +124,7 @@ EXPRESSIONS = {
 }
 
 
+@pytest.mark.exhaustive_after(1)
 @every_typing
 def test_an_expression_gives_its_values(sales):
     for expression, values in EXPRESSIONS.items():
@@ -150,6 +152,7 @@ def test_columns_are_chosen_ordered_and_renamed():
         result("select columns", SALES, renames=swap[:1])
 
 
+@pytest.mark.exhaustive_after(2)
 @every_typing
 def test_groups_keep_rows_with_an_empty_key(sales):
     summaries = [
@@ -170,6 +173,7 @@ def test_groups_keep_rows_with_an_empty_key(sales):
     assert cells(whole.iloc[0]) == [20, 4.375, 5, "aachen"]
 
 
+@pytest.mark.exhaustive_after(2)
 @every_typing
 def test_rows_are_sorted_with_empty_cells_last(sales):
     by = [{"column": "city"}, {"column": "qty", "order": "ascending"}]
@@ -199,6 +203,7 @@ def test_unique_and_sample(fields, ids):
     assert sorted(result("unique rows", SALES, **fields)["id"]) == ids
 
 
+@pytest.mark.exhaustive_after(2)
 @every_typing
 def test_a_pivot_loses_no_row_and_unpivot_undoes_it(sales):
     wide = result("pivot table", sales, rows=["paid"], column="city", values="qty")
@@ -223,6 +228,7 @@ def test_a_pivot_into_too_many_columns_is_refused():
         result("pivot table", pd.DataFrame({"a": range(2001)}), column="a")
 
 
+@pytest.mark.exhaustive_after(2)
 @every_typing
 def test_empty_cells_are_filled_or_removed(sales):
     for cleaning, name, values in [
@@ -261,6 +267,7 @@ def test_texts_become_numbers_and_none_is_misread(decimal, texts):
     assert f'"{texts[3]}" in row 4' in warning
 
 
+@pytest.mark.exhaustive_after(2)
 @every_typing
 def test_dates_and_texts(sales):
     for fields, value in [
@@ -285,6 +292,7 @@ def test_the_time_zone_is_changed():
         result("dates and texts", SALES, column="day", action="zone", zone="Paris")
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("texts", "order"),
     [
@@ -336,6 +344,7 @@ def test_a_column_that_is_gone_is_named_with_the_nearest(type, fields, field):
     assert raised.value.field == field
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(("type", "fields", "field"), USES_QTY)
 def test_a_text_among_numbers_is_named_by_the_row_that_it_was_read_in(type, fields, field):
     table = SALES.assign(qty=["4", "1", "1O", "n/a", "10"]).iloc[1:]
@@ -359,6 +368,7 @@ def test_a_column_of_words_is_no_column_of_numbers():
         result("group rows", SALES, summaries=[{"column": "city"}])
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(("type", "fields", "field"), NAMES_QTY)
 def test_an_empty_table_goes_through(type, fields, field):
     for empty in (SALES.head(0), pd.DataFrame(columns=SALES.columns), []):
@@ -440,6 +450,7 @@ def test_a_pivot_names_the_value_that_repeats_a_column(values):
         )
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("rule", "expected"),
     [

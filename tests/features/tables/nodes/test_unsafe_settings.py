@@ -31,12 +31,14 @@ def assert_refused(step, words):
     assert not Path("public.csv").exists()
 
 
+@pytest.mark.exhaustive_after(1)
 def test_dropping_a_missing_column_fails(is_streamed, staff):
     step = staff.select_columns("ssn", action="drop")
     assert_refused(step, r'Did you mean "SSN".*optional=\["ssn"\]')
     assert [problem.code for problem in step.flow.check()] == ["unknown-column"]
 
 
+@pytest.mark.exhaustive
 def test_an_optional_column_is_dropped_if_it_is_there(is_streamed, staff, caplog):
     step = staff.select_columns("notes", action="drop", optional=["notes", "SSN"])
     step.write_table("public.csv").flow.run(wait=True)
@@ -57,6 +59,7 @@ def test_optional_does_not_turn_keeping_into_dropping(staff):
         staff.select_columns("team", optional=["SSN"])
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("fields", "problem", "rows"),
     [
@@ -74,10 +77,12 @@ def test_an_unfinished_filter_fails_a_run_but_has_a_preview(staff, fields, probl
     assert problem in preview.notes[0]
 
 
+@pytest.mark.exhaustive
 def test_an_unfinished_filter_fails_a_streamed_table_too(is_streamed, staff):
     assert_refused(staff.filter_rows(), "has no condition")
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("type", "fields", "problem"),
     [
@@ -104,6 +109,7 @@ def test_rows_are_not_appended_below_a_total(staff):
     assert Path("log.csv").read_text() == before
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("name", ["a.json", "a.jsonl"])
 def test_a_repeated_json_key_needs_consent(in_empty_folder, name):
     Path(name).write_text('{"a": 1, "a": 2}\n{"a": 3}\n')

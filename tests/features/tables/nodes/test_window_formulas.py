@@ -17,6 +17,7 @@ def entry(*arguments, **keywords):
     return SIGNATURE.stored(SIGNATURE.bind(arguments, keywords))
 
 
+@pytest.mark.exhaustive
 def test_the_column_the_keys_and_the_order_can_be_formulas():
     total = (pl.col("n") * 2).cum_sum().over("city", pl.col("id") % 2, order_by=-pl.col("id"))
     assert_steps_as_polars(
@@ -27,6 +28,7 @@ def test_the_column_the_keys_and_the_order_can_be_formulas():
     )
 
 
+@pytest.mark.exhaustive
 def test_a_rank_takes_a_direction():
     assert_steps_as_polars(
         lambda rows: rows.window("rank", "n", by="city", descending=False).window(

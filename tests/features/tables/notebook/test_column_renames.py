@@ -51,6 +51,7 @@ def test_the_format_of_a_report_follows_its_column(flow):
     ]
 
 
+@pytest.mark.exhaustive
 def test_a_join_keeps_its_keys_and_the_first_table_keeps_its_columns(flow):
     shops = flow.read_table("shops.csv").select_columns()
     last = flow.read_table("orders.csv").join_tables(shops, on="shop").sort_rows("name", "shop")
@@ -69,6 +70,7 @@ def test_steps_with_code_are_named_and_a_dropped_column_is_not_followed(flow):
     assert (plan["changes"], sorted(plan["manual"])) == ({}, ["mine", "query"])
 
 
+@pytest.mark.exhaustive
 def test_later_steps_follow_a_rule_for_all_names(flow):
     first = flow.read_table("orders.csv").select_columns()
     second = first.select_columns("shop", "price")

@@ -30,6 +30,7 @@ def read(cells, other="x", **settings):
     return flow, flow.read_table(Path("a.csv").absolute(), **settings)
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("kind", "cells", "other", "settings", "notation"),
     [
@@ -66,6 +67,7 @@ def test_the_preview_of_a_conversion_has_both_readings():
     assert comma["fields"] == {"rules.0.decimal": ","}
 
 
+@pytest.mark.exhaustive
 def test_the_preview_of_dates_has_both_readings_although_the_step_fails():
     flow, table = read("01/02/2026 bald 03/04/2026")
     flow.connect(table, flow.add("dates and texts", column="a", action="read", id="last"))
@@ -82,6 +84,7 @@ def test_a_join_gets_the_column_with_the_most_matches():
     assert answer == {"keys": [{"column": "a", "other": "SKU"}]}
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("second", "keys"),
     [

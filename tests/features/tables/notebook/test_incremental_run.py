@@ -54,6 +54,7 @@ def canvas(tmp_path, monkeypatch):
     flow.stop()
 
 
+@pytest.mark.exhaustive
 def test_a_changed_template_is_filled_again(canvas):
     canvas.flow["write"].set(path="out.xlsx", sheet="Data", template="t.xlsx")
     for title in ("Old", "New"):
@@ -88,6 +89,7 @@ def test_run_computes_only_what_is_stale(canvas):
     assert canvas.backend.freshness.state() == ([], []), "a run from Python is a full one"
 
 
+@pytest.mark.exhaustive
 def test_nodes_that_a_partial_run_skipped_stay_stale(canvas):
     canvas.run()
     canvas.flow["add"].set(expression="n * 3")
@@ -95,6 +97,7 @@ def test_nodes_that_a_partial_run_skipped_stay_stale(canvas):
     assert canvas.stale() == ["out", "write"]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("expression", ["today()", "date(k)", "date(if(n > 0, 'now', ''))"])
 def test_a_step_that_reads_the_clock_always_runs(canvas, expression):
     Path("a-1.csv").write_text("k,n\nnow,1\n2024-01-01,2\n")
@@ -104,6 +107,7 @@ def test_a_step_that_reads_the_clock_always_runs(canvas, expression):
     assert len(canvas.flow.live.values()) == 1
 
 
+@pytest.mark.exhaustive
 def test_a_column_named_today_is_not_the_clock(canvas):
     Path("a-1.csv").write_text("k,n,today\nnow,1,5\n")
     canvas.flow["add"].set(expression="today + 1")
@@ -111,6 +115,7 @@ def test_a_column_named_today_is_not_the_clock(canvas):
     assert "add" in canvas.run()
 
 
+@pytest.mark.exhaustive
 def test_a_commit_to_the_log_of_a_database_is_seen(canvas):
     canvas.flow["read"].set(path="a.sqlite")
     with closing(sqlite3.connect("a.sqlite", isolation_level=None)) as database:

@@ -173,6 +173,7 @@ def test_a_report_from_file_to_file_writes_the_same_as_a_script(tmp_path):
     assert "2024,Köln,1203.75" in written
 
 
+@pytest.mark.exhaustive
 def test_tables_are_appended_in_the_order_of_their_wires_with_their_integers():
     flow = Flow("stack")
     append = flow.add("append tables", name="plain")  # also the name of a function in scripts
@@ -193,6 +194,7 @@ def test_links_are_followed():
     assert len(variables(flow.to_python())["sales"]) == 5
 
 
+@pytest.mark.exhaustive
 def test_both_outputs_of_a_check_are_exported():
     flow = Flow("checked")
     rules = [{"test": "in range", "columns": ["qty"], "min": 2}]

@@ -125,6 +125,7 @@ def test_repeated_rows_lead_to_the_duplicate_keys_in_the_lookup_file(panel):
         panel.view("total", "repeated", trace=trace["id"])
 
 
+@pytest.mark.exhaustive
 def test_an_input_row_and_an_unmatched_row_are_traced_too(panel):
     trace = panel.ask("data.trace", node="add", ref=panel.ref("add", "inputs"), row=2)
     assert panel.source(trace, "orders")["numbers"] == [6]
@@ -134,6 +135,7 @@ def test_an_input_row_and_an_unmatched_row_are_traced_too(panel):
     assert panel.source(trace, "orders")["numbers"] == [5]
 
 
+@pytest.mark.exhaustive
 def test_a_trace_notes_a_changed_file_and_ends_with_the_next_run(panel):
     Path("shops.csv").write_text(SHOPS + "Pier,East\n")
     trace = panel.ask("data.trace", node="sort", ref=panel.ref("sort"), row=0)
@@ -143,6 +145,7 @@ def test_a_trace_notes_a_changed_file_and_ends_with_the_next_run(panel):
         panel.source(trace, "orders")
 
 
+@pytest.mark.exhaustive
 def test_source_rows_name_their_sheet_and_each_of_several_files(panel):
     pd.DataFrame({"n": [1, 2]}).to_excel("book.xlsx", sheet_name="May", index=False)
     Path("part-1.csv").write_text("n\n1\n")
@@ -160,6 +163,7 @@ def test_source_rows_name_their_sheet_and_each_of_several_files(panel):
     assert sources["parts"]["numbers"] == [2, 2]
 
 
+@pytest.mark.exhaustive
 def test_changes_are_matched_by_the_keys_of_a_group_or_by_row_numbers(panel):
     assert "no previous result" in panel.view("add", "changes")["summary"]
     panel.flow["add"].set(expression="units * units")
@@ -178,6 +182,7 @@ def test_changes_are_matched_by_the_keys_of_a_group_or_by_row_numbers(panel):
     assert panel.view("add", "changes")["cells"] == changes["cells"]
 
 
+@pytest.mark.exhaustive
 def test_added_rows_can_be_traced_but_removed_ones_cannot(panel):
     panel.flow["filter"].set(expression="units < 5")
     panel.run()
@@ -191,6 +196,7 @@ def test_added_rows_can_be_traced_but_removed_ones_cannot(panel):
     assert "Without keys" in panel.view("join", "changes")["summary"]
 
 
+@pytest.mark.exhaustive
 def test_previous_results_stay_within_their_memory_limit(panel, monkeypatch):
     monkeypatch.setattr(previous_results, "MAX_BYTES", 100)
     panel.flow["filter"].set(expression="units < 5")
@@ -224,6 +230,7 @@ def last_warning(panel, node):
     return panel.ask("data.node", node=node)["outputs"][0]["messages"][-1]["warnings"][-1]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("node", "lines"),
     [
@@ -238,15 +245,18 @@ def test_a_warning_about_cells_leads_to_all_their_rows(messy, node, lines):
     assert messy.view(node, "warned", warning=warning)["numbers"] == lines
 
 
+@pytest.mark.exhaustive
 def test_the_rows_of_a_steps_warning_have_the_bad_cells_first(messy):
     view = messy.view("add", "warned", warning=last_warning(messy, "add"))
     assert view["cells"][0] == ["abc", "60", "60"]
 
 
+@pytest.mark.exhaustive
 def test_another_warning_has_no_rows(messy):
     assert messy.ask("data.warned", node="append", warnings=[last_warning(messy, "append")]) == [0]
 
 
+@pytest.mark.exhaustive
 def test_a_readers_warning_has_no_rows_once_its_file_has_changed(messy):
     Path("messy.csv").write_text("id\n1\n")
     assert messy.ask("data.warned", node="read", warnings=[last_warning(messy, "read")]) == [0]
@@ -262,6 +272,7 @@ def refused(tmp_path, monkeypatch):
     flow.stop()
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("has_run", [True, False])
 def test_a_refusal_has_its_remedies_and_its_rows(refused, has_run):
     if has_run:
@@ -289,6 +300,7 @@ def test_a_node_without_an_error_has_no_remedies(refused):
     assert refused.view("read", "refused")["ref"] == ""
 
 
+@pytest.mark.exhaustive
 def test_the_grid_separates_the_thousands_of_amounts_but_not_of_keys(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("sales.csv").write_text("zip,year,units,price\n10115,2025,12000,1200.5\n")

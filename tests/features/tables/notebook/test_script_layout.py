@@ -43,6 +43,7 @@ def test_the_readmes_pipeline_is_on_the_first_screen():
     assert script.endswith(f"\n{pipeline.name}()\n")
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("name", ["main", "pipeline", "_pipeline", "with date format", "add up"])
 def test_a_table_hides_neither_the_pipeline_nor_a_helper(name):
     totals = readme_steps(name=name)
@@ -52,6 +53,7 @@ def test_a_table_hides_neither_the_pipeline_nor_a_helper(name):
     assert pd.read_csv("totals.csv")["units"].tolist() == [1044, 1484, 827, 349]
 
 
+@pytest.mark.exhaustive
 def test_an_imported_script_has_all_its_variables():
     script = Flow().read_table("sal*.csv", name="rows").flow.to_python()
     Path("exported.py").write_text(script, "utf-8")
@@ -72,6 +74,7 @@ def test_the_short_script_runs_from_another_folder_and_leaves_its_importers_name
     assert output.splitlines()[-1] == "1 1 3704"
 
 
+@pytest.mark.exhaustive
 def test_a_function_of_a_table_takes_other_types_than_its_example():
     flow = Flow("totals").group_rows("key", n=col("n").sum()).flow
     totals = executed(flow.to_python(example=pd.DataFrame({"key": [1], "n": [1]})))["totals"]
@@ -79,6 +82,7 @@ def test_a_function_of_a_table_takes_other_types_than_its_example():
     assert totals(table)["n"].tolist() == [Decimal("0.3")]
 
 
+@pytest.mark.exhaustive
 def test_an_aggregate_whose_helper_is_left_out_raises_an_error():
     script = readme_steps().flow.to_python()
     assert "def group_means" not in script
@@ -103,12 +107,14 @@ def test_the_code_of_a_users_node_type_binds_the_same_names_as_at_the_top_of_a_m
     assert names.keys() - {"_pipeline", "pd", "__doc__"} == executed(line).keys()
 
 
+@pytest.mark.exhaustive
 def test_a_new_export_replaces_the_helpers_of_its_own_flow():
     readme_steps().flow.to_python(helpers="sales_helpers")
     readme_steps().write_table("totals.json").flow.to_python(helpers="sales_helpers.py")
     assert "def json_text" in Path("sales_helpers.py").read_text("utf-8")
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("owner", ["user", "editor", "other flow"])
 def test_no_other_file_is_overwritten(owner):
     file = Path("helpers.py")
@@ -123,6 +129,7 @@ def test_no_other_file_is_overwritten(owner):
     assert file.read_bytes() == before
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("path", "problem"),
     [
@@ -141,6 +148,7 @@ def test_an_unusable_module_is_refused(path, problem):
     assert [file.name for file in Path().iterdir()] == ["sales.csv"]
 
 
+@pytest.mark.exhaustive
 def test_helpers_are_refused_where_the_script_would_build_the_flow():
     with pytest.raises(FlowError, match="Only a pandas script has helpers"):
         readme_steps().flow.to_python("flow", helpers="helpers.py")

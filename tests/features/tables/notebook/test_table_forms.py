@@ -87,6 +87,7 @@ def test_a_wrong_expression_is_placed_and_the_columns_are_still_known(flow):
     assert "round" in {term["name"] for term in answer["terms"]}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("type", "draft", "field"),
     [
@@ -111,6 +112,7 @@ def test_a_step_before_that_fails_is_named_and_blames_no_field_of_this_form(flow
     assert "field" not in problem
 
 
+@pytest.mark.exhaustive
 def test_a_file_is_read_once_for_each_visit_of_a_form(flow, tmp_path):
     assert flow.form(visit="first")["result"]["rows"] == 3
     (tmp_path / "sales.csv").write_text(SALES + "East;4,0;16.01.2025\n")
@@ -126,6 +128,7 @@ def test_tables_come_through_links_and_a_loop_ends(flow):
     assert flow.form(d=True)["result"]["rows"] == 3
 
 
+@pytest.mark.exhaustive
 def test_behind_code_the_table_is_as_it_was_last_seen(flow, monkeypatch):
     monkeypatch.setattr(upstream, "PREVIEW_ROWS", 3)
     flow.unwire("sales", "node")
@@ -172,6 +175,7 @@ def test_files_that_may_hold_tables_are_offered_the_nearest_first(flow, tmp_path
     assert flow.ask("table.files") == ["sales.csv", "old/a.XLSX"]
 
 
+@pytest.mark.exhaustive
 def test_a_form_names_a_row_by_its_line_in_the_file(flow, tmp_path):
     (tmp_path / "sales.csv").write_text("# export\nshop,price\na,1\nb,2\nc,4O\nd,3\n")
     flow["sales"].set(types=[{"column": "price", "type": "text"}])
@@ -233,6 +237,7 @@ def test_the_form_of_a_join_saves_the_keys_that_it_found(flow, tmp_path):
     assert flow.form(join.id)["decision"] is None
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("files", "order"),
     [

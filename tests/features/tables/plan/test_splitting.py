@@ -1,7 +1,10 @@
 """A split into several columns is part of the polars query."""
 
 import polars as pl
+import pytest
 from polars_oracle import assert_steps_as_polars
+
+pytestmark = pytest.mark.exhaustive
 
 
 def test_a_split_streams():

@@ -27,6 +27,7 @@ def drawn(kind, y, **options):
     return Figure(json.loads(page.css_first("#figures").text())["figures"][0])
 
 
+@pytest.mark.exhaustive
 def test_an_axis_takes_the_format_of_its_column_only_on_request():
     axis = drawn("bar", "revenue", format_charts=True).layout.yaxis
     assert (axis.tickprefix, axis.tickformat) == ("€", ",.0f")
@@ -36,6 +37,7 @@ def test_an_axis_takes_the_format_of_its_column_only_on_request():
     assert drawn("line", "margin").layout.yaxis.tickformat is None
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("other", ["cost", "margin"])
 def test_an_axis_with_several_formats_takes_none(other):
     figure = drawn("bar", ["revenue", other], format_charts=True)
@@ -47,6 +49,7 @@ def test_the_slices_of_a_pie_are_formatted():
     assert drawn("pie", "revenue", format_charts=True).data[0].texttemplate == "€%{value:,.0f}"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("options", [{"format_charts": True}, {"workbook": "sales.xlsx"}])
 def test_a_format_that_only_a_chart_uses_gives_no_warning(options):
     flow = Flow()

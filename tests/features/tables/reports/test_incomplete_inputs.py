@@ -30,6 +30,7 @@ def texts(selector):
     return [node.text() for node in page.css(selector)]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("stock", ["x,5\nx,6\n", ""])
 def test_the_last_report_stays_and_nothing_is_sent_if_an_input_fails(stock):
     daily("x,5\ny,6\n").run(wait=True).stop()
@@ -43,6 +44,7 @@ def test_the_last_report_stays_and_nothing_is_sent_if_an_input_fails(stock):
     assert not Path("sent.html").exists()
 
 
+@pytest.mark.exhaustive
 def test_a_caught_failure_holds_the_report_back_too():
     flow = daily("x,5\nx,6\n")
     flow.catch().debug()
@@ -60,6 +62,7 @@ def test_a_partial_report_can_be_allowed():
     assert Path("sent.html").exists()
 
 
+@pytest.mark.exhaustive
 def test_a_batch_waits_for_a_section_that_takes_longer_than_the_wait_time():
     flow = Flow("daily")
     start = flow.inject(payload=1)
@@ -87,6 +90,7 @@ def test_a_value_that_a_template_inserts_stays_text():
     assert text.output().startswith("**2*3*4 [x]")
 
 
+@pytest.mark.exhaustive
 def test_a_remark_about_a_column_that_is_converted_later_is_not_printed():
     Path("sales.csv").write_text(
         'shop,amount\nx,"1.200,50"\ny,"3,25"\nx,open\nx,"7,00"\ny,"1,00"\n'

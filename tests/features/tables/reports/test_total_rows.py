@@ -99,12 +99,14 @@ def test_named_columns_are_added_up_over_all_rows_in_their_format():
     assert [text.partition(",")[0] for text in warnings] == ['The report has no total of "cots"']
 
 
+@pytest.mark.exhaustive
 def test_the_run_warns_if_no_column_is_known_to_add_up():
     cells, _, [warning] = reported(lambda sales: sales)
     assert cells == {}
     assert "Name the columns to add up" in warning
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("steps", "total"),
     [

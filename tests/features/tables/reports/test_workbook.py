@@ -158,6 +158,7 @@ def test_single_numbers_and_texts_are_on_an_overview():
     assert book["Overview"]["B3"].number_format == "#,##0.0%"
 
 
+@pytest.mark.exhaustive
 def test_every_value_gets_a_valid_sheet_of_its_own():
     values = ["b/c", "B:C", "'x'", "History", None, "😀" * 20, "y" * 40, "y" * 41]
     table = pd.DataFrame({"key": values * 2, "n": range(16)})
@@ -175,6 +176,7 @@ def test_sheets_follow_the_order_of_numbers_and_of_ordered_categories():
     assert book_of({"": table}, sheetsBy="week").sheetnames == ["9", "10"]
 
 
+@pytest.mark.exhaustive
 def test_several_tables_are_split_but_one_with_a_row_for_each_value_is_not():
     sections = {"Goals": SALES.head(2), "Sold": SALES, "Returned": SALES.iloc[[0, 2]]}
     names = book_of(sections, sheetsBy="region").sheetnames
@@ -210,6 +212,7 @@ def test_above_the_limit_of_excel_the_step_fails_and_the_old_file_stays(rows, to
     assert Path("a.xlsx").read_bytes() == b"old"
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("kind", "x", "native"),
     [
@@ -278,6 +281,7 @@ def test_secrets_are_hidden_where_the_page_hides_them(folder, url):
     assert (secret[:20] in content) == (secret in msg["payload"]) == (not url)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("kind", "values", "limits"),
     [
@@ -297,6 +301,7 @@ def test_the_axis_of_bars_and_areas_includes_zero(kind, values, limits):
     assert (axis.scaling.min, axis.scaling.max) == limits
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("title", "header"),
     [

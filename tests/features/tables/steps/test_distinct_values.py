@@ -49,6 +49,7 @@ def formula(expression):
     return cells(frame["x"]), warnings
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("name", "expected"),
     [
@@ -115,6 +116,7 @@ def test_mixing_types_warns_if_it_changes_values():
         assert not formula(expression)[1]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("action", ["mean", "median", "interpolate"])
 def test_filling_warns_if_it_rounds_filled_cells(action):
     rule = {"action": action, "columns": ["w", "price", "big", "small"]}
@@ -177,6 +179,7 @@ def test_days_stay_days_and_times_of_day_are_compared():
     assert json_text(table[["day"]]) == '[{"day":"2024-01-31"},{"day":null}]'
 
 
+@pytest.mark.exhaustive
 def test_the_largest_code_does_not_depend_on_the_order_of_rows():
     step = AddColumn(column="x", mode="expression", expression="max(code)")
     assert {step.apply(rows)[0]["x"].iloc[0] for rows in (TABLE[:2], TABLE[1::-1])} == {"7"}
@@ -197,6 +200,7 @@ def test_a_query_gives_the_warnings_that_need_no_rows():
         )
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("expression", "kind"),
     [

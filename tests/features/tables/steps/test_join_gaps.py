@@ -93,6 +93,7 @@ SILENT = {
 }
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("name", REFUSED)
 def test_a_sum_that_is_zero_for_want_of_a_match_fails(name):
     (error,) = errors_of(REFUSED[name](join()))
@@ -100,6 +101,7 @@ def test_a_sum_that_is_zero_for_want_of_a_match_fails(name):
     assert 'only because rows have no match in "join on quarter"' in error
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("name", SILENT)
 def test_other_sums_succeed(name):
     assert errors_of(SILENT[name](join())) == []
@@ -123,6 +125,7 @@ def test_large_files_give_no_false_refusal(name, is_streamed):
     assert errors_of(SILENT[name](join())) == []
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("how", ["left", "right", "outer"])
 def test_the_error_names_the_join_and_counts_only_the_groups_without_a_match(how):
     pivot = REFUSED["pivot"](join(how, name="budgets"))
@@ -133,12 +136,14 @@ def test_the_error_names_the_join_and_counts_only_the_groups_without_a_match(how
     assert 'add clean_table(rule.fill("gap", 0)) before this step' in error
 
 
+@pytest.mark.exhaustive
 def test_a_match_with_an_empty_cell_is_not_blamed_on_the_join():
     budget = "quarter,shop,budget\n1,east,\n1,west,\n2,east,75\n3,east,5\n"
 
     assert errors_of(by_quarter(join(budget=budget), GAP)) == []
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     "is_streamed", [False, pytest.param(True, marks=pytest.mark.integration)], indirect=True
 )
@@ -153,12 +158,14 @@ def test_nothing_is_written_from_such_a_sum(name, is_streamed):
     assert not Path("totals.csv").exists()
 
 
+@pytest.mark.exhaustive
 def test_the_record_of_the_gaps_stays_out_of_files():
     with_gap(join()).write_table("gaps.parquet").flow.run(wait=True).stop()
 
     assert pd.read_parquet("gaps.parquet").attrs == {}
 
 
+@pytest.mark.exhaustive
 def test_a_step_that_is_added_after_a_run_fails_too():
     gaps = with_gap(join())
     gaps.output()
@@ -167,6 +174,7 @@ def test_a_step_that_is_added_after_a_run_fails_too():
         by_quarter(gaps).output()
 
 
+@pytest.mark.exhaustive
 def test_such_a_sum_is_not_exported_to_pandas():
     with pytest.raises(FlowError, match='only because rows have no match in "budgets"'):
         REFUSED["steps between"](join(name="budgets")).flow.to_python("pandas")

@@ -34,6 +34,7 @@ def exported(step):
     return shown[-1]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("heading", [MONTH, "name"])
 def test_the_headings_of_a_pivot_follow_their_dates(sales, heading):
     labels = {"order_labels": "name"} if isinstance(heading, str) else {}
@@ -54,6 +55,7 @@ def test_the_rows_of_a_pivot_follow_their_dates(sales):
     assert table["day"].tolist() == MONTHS
 
 
+@pytest.mark.exhaustive
 def test_groups_change_only_their_order(sales):
     measures = {"revenue": col("revenue").sum(), "share": col("revenue").sum() / 31}
     ordered = sales.group_rows(MONTH, **measures, order_by="day")
@@ -63,6 +65,7 @@ def test_groups_change_only_their_order(sales):
     pd.testing.assert_frame_equal(table.sort_values("day", ignore_index=True), plain)
 
 
+@pytest.mark.exhaustive
 def test_an_ordered_group_leads_to_its_source_rows(sales):
     groups = sales.group_rows(MONTH, revenue=col("revenue").sum(), order_by="day")
     (rows,) = groups.source_rows(2).values()
@@ -79,6 +82,7 @@ def test_month_numbers_follow_their_dates(sales):
     assert table["day"].tolist() == [11, 12, 1, 4]
 
 
+@pytest.mark.exhaustive
 def test_labels_without_a_date_and_empty_labels_come_last(sales):
     Path("sales.csv").write_text(SALES + ",North,Any,1\n,North,,1\n")
     groups = sales.group_rows("name", order_by="day").output()
@@ -90,12 +94,14 @@ def test_labels_without_a_date_and_empty_labels_come_last(sales):
     ]
 
 
+@pytest.mark.exhaustive
 def test_a_table_without_rows_stays_empty(sales):
     empty = sales.filter_rows("revenue < 0")
     assert empty.group_rows(MONTH, order_by="day").output().empty
     assert empty.pivot_table(rows="region", column=MONTH, order_by="day").output().empty
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("keys", "fields", "cause"),
     [
@@ -111,10 +117,12 @@ def test_an_order_without_certain_labels_is_refused(sales, keys, fields, cause):
         sales.group_rows(*keys, n=col.len(), **fields).output()
 
 
+@pytest.mark.exhaustive
 def test_an_aggregation_may_still_be_named_like_the_option(sales):
     assert sales.group_rows(order_by=col("revenue").sum()).output()["order_by"].tolist() == [31]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("kind", ["bar", "line"])
 def test_the_axis_of_a_chart_follows_the_dates_although_a_series_lacks_some(sales, kind):
     step = sales.plot(kind, x="name", y="revenue", color="region", order_by="day")
@@ -127,6 +135,7 @@ def test_the_axis_of_a_chart_follows_the_dates_although_a_series_lacks_some(sale
     assert list(exported(step).layout.xaxis.categoryarray) == MONTHS
 
 
+@pytest.mark.exhaustive
 def test_the_column_of_dates_is_no_default_axis(sales):
     step = sales.select_columns(["day", "name", "revenue"]).plot("auto", order_by="day")
     (trace,) = step.output()["data"]
@@ -134,6 +143,7 @@ def test_the_column_of_dates_is_no_default_axis(sales):
     assert list(exported(step).data[0].y) == [2, 8, 20, 1]
 
 
+@pytest.mark.exhaustive
 def test_slices_and_series_follow_the_dates(sales):
     pie = sales.plot("pie", x="name", y="revenue", order_by="day")
     assert pie.output()["data"][0]["labels"] == list(exported(pie).data[0].labels) == MONTHS

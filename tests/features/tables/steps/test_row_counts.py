@@ -45,6 +45,7 @@ def final_status(step):
         return run.engine.statuses()[step.id]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("add_step", "text"),
     [
@@ -67,6 +68,7 @@ def test_a_step_that_removes_rows_says_of_how_many(flow, add_step, text):
     assert (status.fill, status.text) == ("green", text)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("how", "text"),
     [
@@ -91,6 +93,7 @@ def test_a_new_common_column_shows_in_the_status_of_a_join_without_keys(flow, is
     assert final_status(join(flow, "shops-later.csv")).text == f'5 rows{count}, on "shop", "status"'
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("rates", [[1.5, 2.5], [None, 2.5]])
 def test_an_as_of_join_counts_rows_before_the_first_match(rates):
     tables = {"day": [1, 5, 9, None]}, {"day": [4, 8], "rate": rates}
@@ -110,6 +113,7 @@ def test_nothing_matches_in_an_empty_list():
         JoinTables(unmatched="fail").apply({"k": [1, 2]}, [])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("seed", range(10))
 def test_the_counts_of_random_joins_are_those_of_sets(seed):
     rng = random.Random(seed)
@@ -198,6 +202,7 @@ def test_a_filter_counts_the_rows_that_it_drops_as_unknown(flow, is_streamed, co
     assert (status.fill, status.text) == ("green", text)
 
 
+@pytest.mark.exhaustive
 def test_the_count_of_rows_without_a_match_stands_out(flow):
     assert final_status(join(flow, on="shop")).details["highlight"] == "2 without a match"
     assert "highlight" not in final_status(join(flow, on="shop", how="anti")).details

@@ -16,6 +16,7 @@ WORDS = ["Apfel", "Äpfel", "apple", "Éclair", "Łódź", "Lyon", "Maße", "Mas
 TABLE = pd.DataFrame({"word": [None, *WORDS[::-1]], "n": 1})
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize("dtype", ["str", "object", "category", "string[pyarrow]"])
 def test_rows_are_sorted_by_letters_before_accents_and_case(dtype):
     for order, words in (("ascending", WORDS), ("descending", WORDS[::-1])):
@@ -42,6 +43,7 @@ def test_codes_that_look_like_exponents_are_not_sorted_as_numbers():
     assert frame["code"].tolist() == ["12E3", "1E5", "2E1"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("numbers", [6, 1000, 4000])
 def test_codes_are_sorted_whatever_rows_come_first(numbers):
     codes = [*map(str, range(1000, 1000 + numbers)), *(f"B{n:04}" for n in range(numbers % 7 * 3))]
@@ -53,6 +55,7 @@ def test_codes_are_sorted_whatever_rows_come_first(numbers):
     assert (largest[0].iloc[0, 0], largest[1]) == (codes[-2], [])
 
 
+@pytest.mark.exhaustive
 def test_a_text_column_that_begins_with_numbers_can_be_sorted():
     codes = [*map(str, range(1000, 2000)), *(f"B{n:04}" for n in range(3000, 0, -1))]
     assert SortRows(by=[{"column": "sku"}]).apply({"sku": codes})[0]["sku"].tolist() == sorted(
@@ -60,6 +63,7 @@ def test_a_text_column_that_begins_with_numbers_can_be_sorted():
     )
 
 
+@pytest.mark.exhaustive
 def test_words_among_numbers_are_sorted_and_come_last_in_both_directions():
     table = {"price": ["pending", "10", "9", "asked", "8"]}
     for order, expected in (

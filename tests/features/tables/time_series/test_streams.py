@@ -167,6 +167,7 @@ async def test_an_episode_is_one_alarm(fields, expected):
     assert await alarms_at(Anomaly(**fields), values) == expected
 
 
+@pytest.mark.exhaustive
 async def test_frequent_bursts_stop_raising_alarms_but_stay_marked():
     rows = [n for n in range(600) if n % 50 >= 42]
     bursts = [value + 30 * (n in rows) for n, value in enumerate(noisy(620))]
@@ -176,6 +177,7 @@ async def test_frequent_bursts_stop_raising_alarms_but_stay_marked():
     assert sorted(marked) == [*rows, 620]
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("first", "every", "width", "height"),
     [(8, 9, 1, 70), (25, 5, 1, -20), (30, 37, 1, 10), (60, 100, 3, 30), (30, 60, 1, 1000)],
@@ -187,6 +189,7 @@ async def test_each_separate_spike_of_a_steady_sensor_is_one_alarm(first, every,
     assert await alarms_at(Anomaly(), values) == rows
 
 
+@pytest.mark.exhaustive
 async def test_constant_spiking_is_marked_without_alarms_until_it_has_paused():
     rows = [*range(24, 600, 12), 1700]
     values = [value + 30 * (n in rows) for n, value in enumerate(noisy(1701))]
@@ -203,6 +206,7 @@ async def test_spikes_are_found_from_the_first_row_of_a_table(values):
     assert alarms["payload"].index.tolist() == rows
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("fields", [{"threshold": 3}, {"window": 10}, {"noise": 5}])
 async def test_both_methods_mark_the_same_outliers_under_each_option(fields):
     async def marked(**fields):
@@ -213,6 +217,7 @@ async def test_both_methods_mark_the_same_outliers_under_each_option(fields):
     assert await marked(method="fixed", **fields) == await marked(**fields) != await marked()
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("slope", [0.01, 0.1, 10])
 async def test_steady_growth_raises_no_alarm(slope):
     assert not await alarms_at(Anomaly(), [v + slope * n for n, v in enumerate(noisy(600))])
@@ -318,6 +323,7 @@ async def test_a_lead_within_chance_does_not_replace_the_last_value():
     assert backtest.choose(forecasts, None, "auto").method == "last"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("zone", ["UTC", "America/Lima", "Europe/Berlin"])
 async def test_text_with_utc_offsets_is_the_time_column(zone):
     *days, next_day = pd.date_range("2024-03-15", periods=26, tz=zone)  # Berlin's offset changes

@@ -51,6 +51,7 @@ def sales_behind(step):
     return [list(trace["sales"].index) for trace in traces]
 
 
+@pytest.mark.exhaustive_after(8)
 @pytest.mark.parametrize(
     ("code", "name", "rows"),
     [
@@ -173,6 +174,7 @@ def test_a_merge_says_what_became_of_its_unmatched_rows(watch, how, fate):
     assert f"1 row of the right table has no match and was {fate}." in texts
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("code", "expected"),
     [

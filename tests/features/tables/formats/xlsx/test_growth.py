@@ -59,6 +59,7 @@ def edit(name, change, **added):
             archive.writestr(each, xml)
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("samples", "expected"),
     [
@@ -130,6 +131,7 @@ def test_a_lone_reference_to_the_only_sample_row_grows_in_a_chart_or_an_aggregat
     assert sources == ["Data!$A$2", "Data!$A$2:$A$6", "Data!$B$2:$B$6"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("samples", [1, 3])
 def test_a_pivot_table_grows_and_refreshes_when_it_is_opened(samples):
     save(*THREE[:samples])
@@ -143,6 +145,7 @@ def test_a_pivot_table_grows_and_refreshes_when_it_is_opened(samples):
     assert '<cache refreshOnLoad="1"><worksheetSource ref="A1:B21"' in part("pivot")
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("counts", [[7], [9, 0, 7], [2]])
 def test_what_stands_below_the_table_moves_with_all_that_belongs_to_it(counts):
     def below(book, data, _):
@@ -183,6 +186,7 @@ def test_what_stands_below_the_table_moves_with_all_that_belongs_to_it(counts):
     assert data._charts[0].anchor._from.row == last + 5
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize(
     ("below", "expected"),
     [
@@ -235,6 +239,7 @@ def series_in_rows(book, data, front):
     front.insert_chart("D1", chart)
 
 
+@pytest.mark.exhaustive_after(2)
 @pytest.mark.parametrize(
     ("change", "count", "cause"),
     [

@@ -67,6 +67,7 @@ UNTOUCHED = [
 ]  # fmt: skip
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("counts", [[6], [1], [0], [6, 3], [0, 6], [1, 6]])
 def test_exactly_the_ranges_over_the_sample_rows_span_the_written_rows(counts):
     def others(book, front, data, _):
@@ -85,6 +86,7 @@ def test_exactly_the_ranges_over_the_sample_rows_span_the_written_rows(counts):
     assert chart_sources() == {f"Data!$B$4:$B${last}": False}
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("samples", [1, 2])
 def test_a_filled_down_formula_keeps_its_own_row_and_its_running_range(samples):
     formula = "=SUM(A{row}:B{row})+SUM(B$4:B{row})/SUM(B$4:B$END)"
@@ -148,6 +150,7 @@ def test_appends_extend_the_ranges_also_after_someone_has_saved_the_file():
     assert (column(), {*column("Data", "C")}) == (["=SUM(Data!B4:B11)"], {"=SUM($B$4:$B$11)"})
 
 
+@pytest.mark.exhaustive
 def test_a_file_that_is_its_own_template_is_fitted_each_time():
     save(["=SUM(Data!B4:B5)"])
     for count in (6, 0, 3):
@@ -155,6 +158,7 @@ def test_a_file_that_is_its_own_template_is_fitted_each_time():
     assert column(name="t.xlsx") == ["=SUM(Data!B4:B6)"]
 
 
+@pytest.mark.exhaustive
 def test_a_total_is_no_sample_row():
     save(["=SUM(Data!B4:B5)"], change=lambda _, __, data, ___: data.write("B7", "=SUM(B4:B5)"))
     assert fill(9) == []
@@ -162,6 +166,7 @@ def test_a_total_is_no_sample_row():
     assert workbook()["Data"]["B14"].value == "=SUM(B4:B12)"
 
 
+@pytest.mark.exhaustive
 def test_a_workbook_whose_notes_have_no_extents_is_continued():
     save(["=SUM(Data!B4:B5)"])
     fill(2, sheet="New")
@@ -174,6 +179,7 @@ def test_a_workbook_whose_notes_have_no_extents_is_continued():
     assert (column(), workbook().sheetnames[-1]) == (["=SUM(Data!B4:B7)"], "New")
 
 
+@pytest.mark.exhaustive
 def test_a_workbook_whose_extents_list_their_ends_is_appended_to():
     save(["=SUM(Data!B4:B5)"])
     fill(3)
@@ -184,6 +190,7 @@ def test_a_workbook_whose_extents_list_their_ends_is_appended_to():
     assert (column(), column("Data", "C")[-1]) == (["=SUM(Data!B4:B8)"], "=B8*2")
 
 
+@pytest.mark.exhaustive_after(1)
 @pytest.mark.parametrize("template", ["t.xlsx", ""])
 def test_exactly_the_charts_over_outdated_cells_lose_their_copies(template):
     cached = {

@@ -131,6 +131,7 @@ def plain_template(*rows, table=None):
             sheet.add_table(table, {"columns": [{"header": name} for name in rows[1]]})
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("rows", [(), (["Gebiet", "Anteil"], ["old", 1], ["old", 2], ["old", 3])])
 def test_other_headings_are_replaced_from_the_first_cell(rows):
     plain_template(*rows)
@@ -141,6 +142,7 @@ def test_other_headings_are_replaced_from_the_first_cell(rows):
     assert sheet.column_dimensions["C"].width == 4
 
 
+@pytest.mark.exhaustive
 def test_an_xltx_file_becomes_a_workbook_and_macros_are_refused():
     book = workbook("t.xlsx")
     book.template = True
@@ -162,12 +164,14 @@ def test_an_excel_table_below_a_title_grows():
         written("out.xlsx", {"a": ["x"], "c": [1]}, template="t.xlsx")
 
 
+@pytest.mark.exhaustive
 def test_a_total_below_the_sample_rows_moves_down():
     plain_template(["a", "b"], ["old", 1], ["Total", "=SUM(B2:B2)"])
     assert written("out.xlsx", {"a": list("xyz"), "b": [1, 2, 3]}, template="t.xlsx") == []
     assert values(workbook()["Data"], "A4:B5") == [["z", 3], ["Total", "=SUM(B2:B4)"]]
 
 
+@pytest.mark.exhaustive
 def test_a_file_may_be_its_own_template():
     for count in (4, 2):
         assert fill(count, "t.xlsx") == []
