@@ -48,10 +48,8 @@ _DROPPED_CONTENT = {
     "zeros": re.compile(rb'formatCode="(?:\\?\()?00'),
     "1904": re.compile(rb'date1904="(?:1|true)"'),
 }
-_FORMULA_WITHOUT_RESULT = re.compile(
-    rb'<c r="(\w+)"(?: s="\d+")?(?: t="n")?(?: cm="\d+")?>'
-    rb"<f\b[^>]*(?:/>|>[^<]*</f>)(?:</c>|<v ?/>|<v></v>)"
-)
+_NO_VALUE = re.compile(rb"<v ?/>|<v></v>|(?:/|</f)></c>")
+"""The end of a cell that lacks its value. A sheet without one need not be parsed again."""
 
 
 @contextlib.contextmanager
@@ -211,11 +209,12 @@ def _dropped_content(path: Path, sheet: str, area: Area) -> tuple[set[str], set[
             if re.fullmatch(r"xl/(styles|workbook|worksheets/[^/]*)\.xml", part):
                 xml = archive.read(part)
                 marks |= {mark for mark, pattern in _DROPPED_CONTENT.items() if pattern.search(xml)}
-                names = _FORMULA_WITHOUT_RESULT.findall(xml)
-                for name in names if names and sheet_parts(archive).get(sheet) == part else ():
-                    cell = parse_range(f"{name.decode()}:{name.decode()}")
-                    if area.has(row := cell.rows[0], at := cell.columns[0]):
-                        formulas.add((row + 1, at - area.columns.start))
+                if _NO_VALUE.search(xml) and sheet_parts(archive).get(sheet) == part:
+                    from vgd_kernel.features.tables.formats.xlsx.worksheet import Worksheet
+
+                    for row, column in Worksheet(xml.decode(errors="replace")).uncalculated():
+                        if area.has(row - 1, column - 1):
+                            formulas.add((row, column - 1 - area.columns.start))
                 if part == "xl/styles.xml":
                     symbols = set(_UNIT.findall(html.unescape(xml.decode(errors="replace"))))
                     # The built-in currency formats have a number, but no text with a symbol.

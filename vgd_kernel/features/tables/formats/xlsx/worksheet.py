@@ -1,9 +1,9 @@
 """The rows and cells of a sheet. Cells stay XML text, since a tree of them needs gigabytes."""
 
 import re
-from collections.abc import Iterable
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Iterator
 from functools import cached_property
+from itertools import batched
 from typing import Literal
 
 from openpyxl.utils import column_index_from_string, get_column_letter
@@ -11,7 +11,8 @@ from openpyxl.utils import column_index_from_string, get_column_letter
 NO_DATA = "<sheetData/>"
 
 _DATA = re.compile(r"(?s)<sheetData\s*/>|<sheetData>(.*)</sheetData>")
-_ROW = re.compile(r'(?s)<row\b(?:([^>]*?)\sr="(\d+)")?([^>]*?)(?:/>|>(.*?)</row>)')
+_ROW = re.compile(r'<row\b(?:([^>]*?)\sr="(\d+)")?([^>]*?)/?>')
+_SPANS = re.compile(r'\sspans="[^"]*"')
 _CELL = re.compile(r'(?s)<c\b(?:([^>]*?)\sr="([A-Z]+)\d+")?([^>]*?(?:/>|>.*?</c>))')
 _FORMULA = re.compile(r"(?s)<f\b([^>]*?)(?:/>|>(.*?)</f>)")
 _RESULT = re.compile(r"(?s)<(v|is)\b[^>]*?(?:/>|>.*?</\1>)")
@@ -19,12 +20,29 @@ _RESULT = re.compile(r"(?s)<(v|is)\b[^>]*?(?:/>|>.*?</\1>)")
 CellKind = Literal["", "formula", "text", "number"]
 
 
-@dataclass(slots=True)
 class Row:
-    """A row's attributes and its cells by column. They lack an address, so that they can move."""
+    """A row's attributes and its cells, which stay as they were read until they are used."""
 
-    attributes: str = ""
-    cells: dict[int, str] = field(default_factory=dict)
+    def __init__(self, attributes: str = "", cells: dict[int, str] | None = None) -> None:
+        self.attributes, self._number, self._body = attributes, 0, ""
+        if cells is not None:
+            self.cells = cells
+
+    @classmethod
+    def stored(cls, number: int, attributes: str, body: str) -> Row:
+        row = cls(attributes)
+        row._number, row._body = number, body
+        return row
+
+    @cached_property
+    def cells(self) -> dict[int, str]:
+        """Its cells by column. They lack an address, so that they can move."""
+        cells, column = {}, 0
+        for before, letters, rest in _CELL.findall(self._body):
+            column = column_index_from_string(letters) if letters else column + 1
+            cells[column] = f"<c{before}{rest}"
+        self._body = ""
+        return cells
 
     def style(self, column: int) -> str:
         """Return the index of a cell's style; empty for the default."""
@@ -35,8 +53,10 @@ class Row:
         return {x: kind for x in columns if (kind := _kind(self.cells.get(x, "")))}
 
     def xml(self, number: int) -> str:
-        cells = sorted(self.cells.items())
-        body = "".join([f'<c r="{get_column_letter(x)}{number}"{cell[2:]}' for x, cell in cells])
+        body = self._body
+        if number != self._number or "cells" in vars(self):
+            cells = sorted(self.cells.items())
+            body = "".join([f'<c r="{get_column_letter(x)}{number}"{xml[2:]}' for x, xml in cells])
         return f'<row r="{number}"{self.attributes}>{body}</row>'
 
 
@@ -55,20 +75,24 @@ class Worksheet:
         self.frame = xml[: data.start()] + NO_DATA + xml[data.end() :] if data else xml
         self._data = data[1] or "" if data else ""
         self.is_readable, self.is_changed = bool(data), False
-        self.has_formulas = bool(re.search(r"<(?:\w+:)?f[\s>/]", self._data if data else xml))
+        self.has_formulas = bool(formula_of(self._data) if data else re.search(r"[<:]f[\s>/]", xml))
 
     @cached_property
     def rows(self) -> dict[int, Row]:
         """The rows by number. One without an address follows the one before, as does a cell."""
         rows, number = {}, 0
-        for match in _ROW.finditer(self._data):
-            number, column = int(match[2] or number + 1), 0
-            attributes = re.sub(r'\sspans="[^"]*"', "", (match[1] or "") + match[3])
-            rows[number] = row = Row(attributes)
-            for before, letters, rest in _CELL.findall(match[4] or ""):
-                column = column_index_from_string(letters) if letters else column + 1
-                row.cells[column] = f"<c{before}{rest}"
+        for before, address, after, rest in batched(_ROW.split(self._data)[1:], 4, strict=True):
+            number = int(address or number + 1)
+            attributes = _SPANS.sub("", (before or "") + after)
+            rows[number] = Row.stored(number, attributes, rest.partition("</row>")[0])
         return rows
+
+    def uncalculated(self) -> Iterator[tuple[int, int]]:
+        """Yield the row and column of each formula without a result. Empty text is a result."""
+        for number, row in self.rows.items() if self.has_formulas else ():
+            for column, cell in row.cells.items():
+                if formula_of(cell) and not has_result(cell) and attribute(cell, "t") in ("", "n"):
+                    yield number, column
 
     def xml(self, frame: str) -> str:
         """Return a frame with the rows."""
