@@ -203,6 +203,17 @@ def test_the_form_offers_the_numbers_of_all_sections():
     assert offers == {"formats.0.column": ["n", "m", "Rate"]}
 
 
+def test_the_form_offers_the_numbers_of_a_chart_before_a_workbook_is_named():
+    sales = Flow().add(pd.DataFrame({"shop": ["a", "b"], "amount": [1, 2]}))
+    chart = sales.plot("bar", x="shop", y="amount")
+    chart.flow.run(wait=True)
+    message = {"payload": chart.output()}
+    report = Report(formats=[{"column": "amount"}], totals=True)
+    offers = report.preview([Arrival("chart", "", message)]).offers
+    assert offers == {"formats.0.column": ["amount"], "totalColumns": ["amount"]}
+    assert len(unused_formats(report, [part_of(report, message, "", "")])) == 1
+
+
 @pytest.mark.asyncio
 async def test_a_live_report_formats_its_tiles():
     summaries = [{"column": "amount", "name": "revenue"}]

@@ -112,7 +112,7 @@ def part_of(
     warnings = [warning for warning in warnings if warning not in accepted_warnings.copy()]
     content = table.frame if table else payload
     names = number_names(content, title, tiles) if node.formats or node.totals else None
-    if tiles[0].figure and node.formats and (node.format_charts or node.workbook.strip()):
+    if tiles[0].figure and (node.formats or node.totals):
         tiles[0], names = _formatted_chart(node, tiles[0], formats)
     summed_names: list[str] | None = []
     if tiles[0].figure and node.totals and node.workbook.strip():
@@ -137,7 +137,7 @@ def _formatted_chart(
 
     assert tile.figure is not None, "only charts are passed"
     columns = chart_columns(tile.figure)
-    if node.format_charts:
+    if node.format_charts and formats:
         tile = tile._replace(figure=with_formats(tile.figure, NumberStyle(node.decimal, formats)))
     return tile, columns
 
@@ -148,7 +148,8 @@ def unused_formats(node: Report, parts: Sequence[Part]) -> list[str]:
     for part in parts:
         if part.number_names is None:
             return []
-        names.update(part.number_names)
+        if not part.tiles[0].figure or node.format_charts or node.workbook.strip():
+            names.update(part.number_names)
     return [
         f'The format of "{row.column}" is not used, because the report has no numeric column or '
         "number with that name. Correct the name, or convert the column to numbers."
