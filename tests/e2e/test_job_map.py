@@ -61,7 +61,19 @@ def test_a_stale_result_is_found_and_brought_up_to_date(lab: Lab, page: Page) ->
     expect(history).to_have_attribute("data-state", "fresh")
     assert list(pd.read_csv(lab.root / "history.csv")["amount"]) == [3, 4, 5]
 
-    # 4. A job leads to its file.
+    # 4. The view moves to show added jobs.
+    with Client(lab.url, lab.token) as client:
+        for number in range(12):
+            client.create_job("load.flow.json", name=f"more-{number}")
+    expect(page.get_by_test_id("map-job-more-11")).to_be_attached()
+    for box in page.get_by_test_id("map-stage").locator(".vgd-jobmap-node").all():
+        expect(box).to_be_in_viewport(ratio=0.9)
+    with Client(lab.url, lab.token) as client:
+        for job in client.jobs():
+            if job["name"].startswith("more-"):
+                client.remove_job(job["id"])
+
+    # 5. A job leads to its file.
     page.get_by_test_id("map-job-load").press("Enter")
     details.get_by_test_id("map-open-target").click()
     expect(page.locator(".lm-TabBar-tab.lm-mod-current", has_text="load.flow.json")).to_be_visible()

@@ -23,6 +23,7 @@ import { wireId } from '../../../../model/wires.js';
 import {
   NODE_SIZE,
   layoutOf,
+  needsAttention,
   stateOf,
   summaryOf,
   type Graph,
@@ -44,7 +45,7 @@ const HANDLES: NonNullable<Node['handles']> = [
   { type: 'source', position: Position.Right, x: NODE_SIZE.width, y: NODE_SIZE.height / 2 }
 ];
 
-/** A map that fits only at a smaller scale opens at its beginning instead. */
+/** A map that fits only at a smaller scale shows a part instead. */
 const LEAST_FIT = 0.4;
 const LEGIBLE_ZOOM = 0.7;
 
@@ -76,7 +77,8 @@ export function MapStage({ graph, filter, chosen, choose, open }: StageProps): J
     () => links.map(link => edgeOf(link, layout, chosen)),
     [links, layout, chosen]
   );
-  const fit = useViewport(box, layout, filter, chosen);
+  const urgent = [...graph.items.values()].find(needsAttention)?.id ?? '';
+  const fit = useViewport(box, layout, filter, chosen, urgent);
   return (
     <div ref={box} className="vgd-editor vgd-jobmap-stage" data-testid="map-stage">
       <ReactFlow
@@ -118,14 +120,26 @@ export function MapStage({ graph, filter, chosen, choose, open }: StageProps): J
   );
 }
 
-/** Fits the view when the filter changes, and keeps the chosen item in it. */
+/**
+ * Fits the view when the filter changes or items are added, and keeps the chosen item in it. Of a
+ * map that is too large, it shows the added item, the `urgent` one or the beginning.
+ */
 function useViewport(
   box: { readonly current: HTMLElement | null },
   { places }: Layout,
   filter: string,
-  chosen: string
+  chosen: string,
+  urgent: string
 ): () => void {
   const flow = useReactFlow();
+  const reveal = (id: string): void => {
+    const place = places.get(id);
+    const view = box.current?.getBoundingClientRect();
+    if (!place || !view) return;
+    const { x, y } = flow.flowToScreenPosition(place);
+    const isSeen = view.left < x && x < view.right && view.top < y && y < view.bottom;
+    if (!isSeen) void flow.setCenter(place.x, place.y, { zoom: flow.getZoom() });
+  };
   const fit = (): void => {
     const { clientWidth = 0, clientHeight = 0 } = box.current ?? {};
     const points = [...places.values()];
@@ -135,17 +149,22 @@ function useViewport(
     const zoom = whole < LEAST_FIT ? LEGIBLE_ZOOM : whole;
     const margin = (room: number, size: number): number => Math.max(0, (room - size * zoom) / 2);
     void flow.setViewport({ x: margin(clientWidth, width), y: margin(clientHeight, height), zoom });
+    reveal(urgent);
   };
   const isReady = flow.viewportInitialized;
-  // oxlint-disable-next-line react-hooks/exhaustive-deps -- a poll must not move the view
+  const known = useRef(places);
+  useEffect(() => {
+    const added = [...places.keys()].find(id => !known.current.has(id));
+    known.current = places;
+    if (!added) return;
+    fit();
+    reveal(chosen || added);
+    // oxlint-disable-next-line react-hooks/exhaustive-deps -- a poll must not move the view
+  }, [places]);
+  // oxlint-disable-next-line react-hooks/exhaustive-deps -- as above
   useEffect(fit, [isReady, filter]);
   useEffect(() => {
-    const place = places.get(chosen);
-    const view = box.current?.getBoundingClientRect();
-    if (!place || !view) return;
-    const { x, y } = flow.flowToScreenPosition(place);
-    const isSeen = view.left < x && x < view.right && view.top < y && y < view.bottom;
-    if (!isSeen) void flow.setCenter(place.x, place.y, { zoom: flow.getZoom() });
+    reveal(chosen);
     // oxlint-disable-next-line react-hooks/exhaustive-deps -- as above
   }, [chosen, filter]);
   return fit;
