@@ -45,6 +45,8 @@ def test_three_faults_are_found_in_a_long_notebook(lab: Lab, page: Page) -> None
     expect(state).to_have_text("54 steps · watching")
     expect(findings).to_have_count(3)
     expect(findings.first).to_contain_text("cell [2], line 1")
+    assert dock.get_by_test_id("stage").bounding_box()["height"] > 450  # no empty panel takes room
+    picture(page, "watch-findings")
     for index, cell, code in [(0, "n/a", "to_numeric"), (1, "Bonn", "merge"), (2, "Lyno", "merge")]:
         findings.nth(index).click()
         expect(grid).to_contain_text(cell)

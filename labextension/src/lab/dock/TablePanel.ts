@@ -16,7 +16,7 @@ import type { Message } from '@lumino/messaging';
 import { SplitPanel, Widget } from '@lumino/widgets';
 import { FlowDocument } from '../flowDocument.js';
 import { isNotebook } from '../output/notebook.js';
-import { docks, docksChanged } from './docks.js';
+import { docks, docksChanged, type Dock } from './docks.js';
 import { rememberShare, rememberTable, rememberedShare, rememberedTable } from './memory.js';
 import { lendTablePanel, tableSources, tableSourcesChanged } from './tableSources.js';
 
@@ -142,7 +142,7 @@ function documentOf(tab: Widget | null): IDocumentWidget | undefined {
   return [...docks].find(dock => dock === tab)?.notebook;
 }
 
-const docksOf = (document: Widget): Widget[] =>
+const docksOf = (document: Widget): Dock[] =>
   [...docks].filter(({ notebook }) => notebook === document);
 
 function isInSight(document: IDocumentWidget): boolean {
@@ -150,5 +150,7 @@ function isInSight(document: IDocumentWidget): boolean {
 }
 
 function wantsTable(document: IDocumentWidget): boolean {
-  return rememberedTable(document.context.path) ?? docksOf(document).length > 0;
+  return (
+    rememberedTable(document.context.path) ?? docksOf(document).some(dock => !dock.hasOwnTable)
+  );
 }

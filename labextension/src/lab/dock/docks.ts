@@ -19,6 +19,8 @@ export interface Dock extends Widget {
   readonly widget: string;
   /** Its flow's last node is selected at first, which shows its table. */
   readonly selectsLast?: boolean;
+  /** It shows its data itself, and only when there is some, unless the user opens the Table panel. */
+  readonly hasOwnTable?: boolean;
   /** The cell whose output it shows, if that still exists. */
   place(): OutputPlace | null;
 }

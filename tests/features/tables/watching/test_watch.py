@@ -118,7 +118,8 @@ def test_a_saved_output_has_the_graph_but_no_cell_or_password():
     _, *nodes = data[FLOW_MIME]["entries"]
     assert [node["summary"] for node in nodes[:2]] == ["orders: 5 rows", "sold: 4 rows"]
     assert nodes[1]["wires"] == [[nodes[3]["id"]]]
-    assert [each["label"] for each in nodes[3]["findings"]] == ["2 duplicate keys", "1 unmatched"]
+    labels = [each["label"] for each in nodes[3]["findings"]]
+    assert labels == ["2 with duplicate keys", "1 unmatched"]
     assert "sold: 4 rows" in data["image/svg+xml"]
     saved = json.dumps(data)
     assert [text for text in ("Habor", "North", "correct-horse") if text in saved] == []

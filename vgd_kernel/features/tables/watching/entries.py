@@ -16,7 +16,7 @@ _TAB = "watched"
 _MAX_LABEL_CHARS = 120
 
 _FINDING_LABELS = {
-    "multiplied": "duplicate keys",
+    "multiplied": "with duplicate keys",
     "unmatched-left": "unmatched",
     "unmatched-right": "unmatched on the right",
     "empty-keys-matched": "empty keys",

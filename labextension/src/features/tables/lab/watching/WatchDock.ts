@@ -12,6 +12,8 @@ import { newId } from '../../../../model/entry.js';
 
 export class WatchDock extends Panel implements Dock {
   readonly address = { cell: '', title: 'pandas' };
+  /** The findings take room above the canvas, and an empty Table panel would leave it too little. */
+  readonly hasOwnTable = true;
   widget = '';
   private readonly output: FlowOutput;
 
