@@ -128,13 +128,19 @@ def test_save_undo_and_redo_work_after_every_command(lab: Lab, page: Page) -> No
     report_saves(page)
     before = code_of(page)
     nodes = page.locator(".react-flow__node")
+    nodes.click()  # the canvas becomes the active tab
     user.choose("Status")
     items = find("column-menu").get_by_role("menuitem")
     labels = [text.strip() for text in items.all_inner_texts()]
     page.keyboard.press("Escape")
     assert len(labels) > 15
-    for label in labels[: labels.index("Statistics")]:
-        user.choose("Price" if label == "Change type" else "Status", label)
+    of_cells = ["Keep only “open”", "Exclude “open”", "Replace “open”…"]
+    for label in labels[: labels.index("Statistics")] + of_cells:
+        if label in of_cells:
+            page.get_by_role("gridcell", name="open").first.click(button="right")
+            page.get_by_role("menuitem", name=label).click()
+        else:
+            user.choose("Price" if label == "Change type" else "Status", label)
         if items.count():
             items.and_(page.locator("[role=menu] [role=menu] *")).first.click()
         expect(nodes).to_have_count(2)
@@ -147,6 +153,7 @@ def test_save_undo_and_redo_work_after_every_command(lab: Lab, page: Page) -> No
                 page.keyboard.press(f"ControlOrMeta+{key}")
                 expect(nodes).to_have_count(count)
         expect(find("data-size")).to_have_text("5 rows × 4 columns")
+        expect(page.locator(".vgd-editor:focus-within"), label).to_have_count(1)
         save(page)
         wait_until(lambda: code_of(page) == before, f"the undo of {label}")
 
@@ -156,3 +163,83 @@ def test_save_undo_and_redo_work_after_every_command(lab: Lab, page: Page) -> No
     user.choose("Price", "Change type", "To number")
     expect(page.get_by_role("gridcell", name=re.compile(r"^12,?000"))).to_be_visible()
     assert 'rule.to_number("Price", decimal=",")' in code_of(page)
+    listed(page, "grid-keys.csv").click()  # as for a document, the focus may be in a sidebar
+    save(page)
+
+
+ENABLED = """() => {
+  const { commands } = window.jupyterapp;
+  const ids = commands.listCommands().filter(id => id.startsWith('vgd:'));
+  return ids.filter(id => commands.label(id).startsWith('Flow: ') && commands.isEnabled(id));
+}"""
+DIALOGS = {"deploy", "deploy-to", "export-flow", "import-flow", "manage-palette"}
+"""The commands whose dialogs appear a moment later."""
+RENDERED = "new Promise(done => requestAnimationFrame(() => setTimeout(done)))"
+CONTENT = "window.jupyterapp.shell.currentWidget.context.model.toString()"
+
+
+@pytest.mark.long
+@pytest.mark.timeout(600)
+def test_save_undo_and_redo_work_after_every_command_of_the_canvas(lab: Lab, page: Page) -> None:
+    nodes = [
+        {"id": "a", "type": "change", "x": 200, "y": 100, "wires": [["b"]]},
+        {"id": "b", "type": "change", "x": 400, "y": 160, "wires": [["c"]]},
+        {"id": "c", "type": "debug", "x": 650, "y": 240, "wires": []},
+    ]
+    flow = [{"id": "t", "type": "tab"}, *(node | {"z": "t"} for node in nodes)]
+    (lab.root / "grid-commands.flow.json").write_text(json.dumps(flow))
+    tidy(page, lab)
+    open_lab(page, lab, "grid-commands.flow.json")
+    report_saves(page)
+    editor, press = page.get_by_test_id("flow-editor"), page.keyboard.press
+    tried = {"vgd:undo", "vgd:redo", "vgd:schedule"}  # the last leads away, to the Jobs panel
+
+    def call(method: str, command: str) -> object:
+        return page.evaluate(f"id => window.jupyterapp.commands.{method}(id)", command)
+
+    def content() -> list[dict]:
+        return json.loads(page.evaluate(CONTENT))
+
+    def select(kind: str) -> None:
+        press("Escape")
+        if kind == "all":
+            press("ControlOrMeta+a")
+        elif (elements := editor.locator(f".react-flow__{kind}")).count():
+            elements.first.press("Space")
+
+    def try_commands() -> None:
+        """Try the enabled commands, and after each edit those that it enables."""
+        for kind in ("node", "all", "edge"):
+            select(kind)
+            for command in page.evaluate(ENABLED):
+                if command not in tried:
+                    tried.add(command)
+                    select(kind)
+                    try_command(command)
+
+    def try_command(command: str) -> None:
+        before, was_on = content(), call("isToggled", command)
+        call("execute", command)
+        if command.removeprefix("vgd:") in DIALOGS:
+            expect(editor.locator(".vgd-dialog")).to_be_visible()
+        elif command == "vgd:paste":
+            wait_until(lambda: content() != before, "the pasted nodes")
+        page.evaluate(RENDERED)
+        press("Escape")  # closes what it has opened
+        save(page)
+        after = content()
+        press("ControlOrMeta+z")
+        assert content() != after, f"undo after {command}"
+        press("ControlOrMeta+Shift+z")
+        assert content() == after, f"redo after {command}"
+        if after != before:
+            try_commands()
+            press("ControlOrMeta+z")
+            assert content() == before, f"undo of {command}"
+        elif call("isToggled", command) != was_on:
+            call("execute", command)
+
+    editor.get_by_test_id("node-a").click()
+    press("ArrowDown")  # an edit to undo after the commands that make none
+    try_commands()
+    assert {"vgd:ungroup", "vgd:delete-tab", "vgd:leave-subflow", "vgd:insert-junction"} < tried

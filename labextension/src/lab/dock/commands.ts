@@ -14,11 +14,14 @@ import type { Services } from '../output/FlowOutput.js';
 import { isNotebook } from '../output/notebook.js';
 import { SaveQueue } from '../output/saveQueue.js';
 import { DockedCanvas } from './DockedCanvas.js';
-import { DOCK_CANVAS, dockOf, docks } from './docks.js';
+import { DOCK_CANVAS, dockOf, docks, type Dock } from './docks.js';
 import { rememberDocks, rememberedDocks, rememberTable } from './memory.js';
 import { keepColumns, placeBeside } from './placement.js';
 
 const SAVE_NOTEBOOK = 'vgd:save-docked-notebook';
+
+/** The class of the page's body while the active tab is a docked canvas. */
+const IN_DOCK = 'vgd-in-dock';
 
 function remember(notebook: NotebookPanel): void {
   const own = [...docks].filter(dock => dock.notebook === notebook);
@@ -118,16 +121,26 @@ export function addDocking(services: Services, restorer: ILayoutRestorer | null)
     }
   } satisfies DocumentRegistry.WidgetExtension);
 
-  // JupyterLab's own command saves only the document of the active tab.
+  // JupyterLab's own command saves only the document of the active tab. Like its key, this one
+  // also works while the focus is in a sidebar, such as after the form of a new job.
+  const currentDock = (): Dock | undefined =>
+    [...docks].find(dock => dock === app.shell.currentWidget);
+  app.shell.currentChanged?.connect(() => {
+    document.body.classList.toggle(IN_DOCK, currentDock() !== undefined);
+  });
   app.commands.addCommand(SAVE_NOTEBOOK, {
     label: 'Save Notebook of Docked Canvas',
     describedBy: { args: NO_ARGUMENTS },
     execute: () => {
-      const context = tracker.currentWidget?.notebook.context;
+      const context = currentDock()?.notebook.context;
       if (context && !context.model.collaborative) SaveQueue.of(context).again();
     }
   });
-  app.commands.addKeyBinding({ command: SAVE_NOTEBOOK, keys: ['Accel S'], selector: '.vgd-dock' });
+  app.commands.addKeyBinding({
+    command: SAVE_NOTEBOOK,
+    keys: ['Accel S'],
+    selector: `.${IN_DOCK}`
+  });
 
   // The File, Run and Kernel menus act on the active tab, so they would be disabled for a canvas.
   const activateNotebook = ({ target }: Event): void => {
