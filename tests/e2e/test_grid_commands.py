@@ -123,6 +123,7 @@ def test_a_flow_file_has_remedies_and_asks_for_a_doubtful_notation(lab: Lab, pag
     save(page)
 
 
+@pytest.mark.exhaustive
 def test_save_undo_and_redo_work_after_every_command(lab: Lab, page: Page) -> None:
     user, find = open_orders(page, lab, "grid-keys"), page.get_by_test_id
     report_saves(page)

@@ -83,7 +83,7 @@ def test_the_word_true_is_no_number_in_a_table_without_booleans():
     assert len(evaluated(pd.DataFrame({"label": [1], "a": ["true"]}))["differences"]) == 1
 
 
-@pytest.mark.exhaustive_after(1)
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("column", ["a", "b"])
 def test_the_classification_report_equals_that_of_scikit_learn(column):
     from sklearn.metrics import precision_recall_fscore_support

@@ -25,6 +25,7 @@ def test_angles_are_as_in_polars():
     )
 
 
+@pytest.mark.exhaustive
 def test_cut_is_as_in_polars():
     assert_as_polars(
         lambda col: col("price").cut([3, 0.25], labels=["low", "medium", "high"]),

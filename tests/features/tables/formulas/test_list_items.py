@@ -9,6 +9,7 @@ from vgd_kernel import col
 from vgd_kernel.features.tables.preview import FieldError
 
 
+@pytest.mark.exhaustive
 def test_the_items_of_split_text_are_as_in_polars():
     def items(col):
         return col("tags").str.split(",").list

@@ -144,6 +144,7 @@ def cell(value, decimal=".", **format):
     return LexborHTMLParser(tile.html).css("td")[1].text().replace("\u00a0", " ")
 
 
+@pytest.mark.exhaustive_after(4)
 @pytest.mark.parametrize(
     ("value", "format", "text"),
     [
@@ -214,6 +215,7 @@ def test_the_form_offers_the_numbers_of_a_chart_before_a_workbook_is_named():
     assert len(unused_formats(report, [part_of(report, message, "", "")])) == 1
 
 
+@pytest.mark.exhaustive
 @pytest.mark.asyncio
 async def test_a_live_report_formats_its_tiles():
     summaries = [{"column": "amount", "name": "revenue"}]
