@@ -33,7 +33,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument, strings_in
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Node
-from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.registry import Registry, has_role
 from vgd_kernel.model.services import StepMemory
 from vgd_kernel.toolkit.python.environment import ENVIRONMENT_TYPE
 from vgd_kernel.toolkit.runtime.append_log import AppendLog
@@ -85,6 +85,7 @@ class Outcome:
         exception: The cause, while it is in the process that raised it.
         notebooks: The executed copy of each notebook step, by ID.
         replaced: The files that it has replaced, if it ran in another process.
+        accesses: See `Item`.
     """
 
     results: dict[str, list[Message]] = field(default_factory=dict)
@@ -94,6 +95,7 @@ class Outcome:
     notebooks: dict[str, str] = field(default_factory=dict)
     duration_s: float = 0.0
     replaced: Sequence[tuple[str, ...]] = ()
+    accesses: Sequence[Any] = ()
 
 
 class Lane:
@@ -141,6 +143,7 @@ class Lane:
         outcome.duration_s = time.perf_counter() - began_s
         outcome.notebooks = {id: str(copy) for id, copy in self._memory.copies.items()}
         self._memory.copies.clear()
+        outcome.accesses = task.item.accesses
         if outcome.exception is None:
             outcome.error = outcome.step = ""  # a step may have failed only without its values
         else:
@@ -274,4 +277,13 @@ class RunningLoop:
         stand_ins: dict[str, Sends] = {loop.start: "input", **dict.fromkeys(receivers, "stored")}
         lane = partial_flow(document, enabled, stand_ins=stand_ins).by_id()
         lane[loop.start]["wires"] = entries[loop.start]["wires"]  # it starts the stand-ins too
-        return [entry for id, entry in lane.items() if id in enabled or id in stand_ins]
+        own = [entry for id, entry in lane.items() if id in enabled or id in stand_ins]
+        if any(has_role(entry, "calls tools") for entry in own):
+            from vgd_kernel.toolkit.llm.outside_text import STAND_IN, after_outside_text
+
+            # An agent sees only the lane, and must know where outside text enters it.
+            reached = after_outside_text(self.flow.nodes)
+            senders = {loop.start, *(sender for sender, _ in loop.inputs)} & reached
+            ids = {outermost(self.flow, id) for id in senders}
+            own += [dead_end(STAND_IN + id, entries[id]) for id in sorted(ids)]
+        return own

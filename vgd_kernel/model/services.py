@@ -37,6 +37,8 @@ class StepMemory(dict[str, tuple[str, dict[str, Any]]]):
         writes: What that run has written, or else the latest run; see `AppendLog`.
         nested_log: The file with the same for the flows that its notebooks run.
         oldest_s: The starting run reuses no notebook run from before this epoch time.
+        items_of_loops: The finished items of each loop; see `KeptItems`.
+        chosen_items: A loop's ID, and the numbers of the items that the starting run repeats.
         on_result: Called with a node's ID, and whether its result was reused.
     """
 
@@ -47,7 +49,16 @@ class StepMemory(dict[str, tuple[str, dict[str, Any]]]):
         self.writes: list[Write] = []
         self.nested_log: Path | None = None
         self.oldest_s = 0.0
+        self.items_of_loops: dict[str, dict[str, Any]] = {}
+        self.chosen_items: tuple[str, Sequence[int]] = ("", ())
         self.on_result: Callable[[str, bool], None] = lambda node, was_reused: None
+
+
+class StepDigests(Protocol):
+    """The service that tells whether steps were changed."""
+
+    def __call__(self, entries: Any, ids: Any, registry: Any, folder: Path, /) -> str:
+        """Return a hash of the settings, wires, variables and local modules of some nodes."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ import os
 import textwrap
 import time
 import warnings
+import weakref
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager
 from functools import cached_property
@@ -78,6 +79,7 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.variables import FlowVariables
     from vgd_kernel.services.inspection import Inspection
     from vgd_kernel.testing import CaseResults
+    from vgd_kernel.toolkit.runtime.items import Chosen
 
 _MARGIN_X, _MARGIN_Y = 110, 60
 """Distance from the centers of the outermost nodes to their group's frame, in pixels."""
@@ -1043,6 +1045,9 @@ class BaseFlow(FlowDocument):
             _parameters=parameters,
         )
         self._run.document._aliases = self._aliases
+        if part is None and document is self:
+            again = {"strict": strict, "pins": pins, "keep_data": keep_data, "mode": mode}
+            self._run._current.restart = self._restarter(parameters=parameters, **again)
         self._outputs.started(self._run)
         if mode == "canvas" and part is None and self._returned_run is not None:
             self._returned_run._follow(self._run)
@@ -1051,6 +1056,28 @@ class BaseFlow(FlowDocument):
         if self._backend is not None:
             self._backend.started(self._run)
         return self._run
+
+    def _restarter(self, **options: Any) -> Callable[[LiveRun, Chosen], LiveRun]:
+        """Return the function with which a run starts its successor for some items of a loop."""
+        memory, flow = self.inspection.steps, weakref.ref(self)
+        began_s = memory.continued_s or time.time()
+
+        def restart(run: LiveRun, chosen: Chosen) -> LiveRun:
+            owner = flow()
+            if owner is None or run.inspection.retention.run_id != run.engine.id:
+                raise FlowError("Only the last run of a flow can repeat items. Run the flow again.")
+            memory.continued_s, memory.chosen_items = began_s, (chosen.loop, [*chosen.numbers])
+            try:
+                run._follow(owner._start(owner, reuses=True, **options))
+            finally:
+                memory.continued_s, memory.chosen_items = None, ("", ())
+            if options["mode"] == "job":
+                run._run_to_end()
+            else:
+                run._start_first_steps()
+            return run
+
+        return restart
 
     def _refuse_invalid(
         self, document: FlowDocument, *, strict: bool, pinned: Container[str] = ()

@@ -72,6 +72,7 @@ from vgd_kernel.system.paths import relative_path
 from vgd_kernel.toolkit.builder.symbols import NodeId, id_or_name
 from vgd_kernel.toolkit.python.environment import declarations
 from vgd_kernel.toolkit.runtime.append_log import joined_warnings
+from vgd_kernel.toolkit.runtime.items import Chosen, chosen_items
 from vgd_kernel.toolkit.runtime.read_files import ReadFiles
 from vgd_kernel.toolkit.runtime.watermarks import OverriddenParameters
 from vgd_kernel.toolkit.telemetry.events import REPORT_MIME, DebugMessage, Event, LogRecord
@@ -128,6 +129,7 @@ class _CurrentRun:
     registry: Registry = field(default_factory=Registry)
     pins: bool = True
     parameters: RunParameters = DEFAULTS
+    restart: Callable[[LiveRun, Chosen], LiveRun] | None = None  # for `LiveRun.repeat_items`
     running: bool = True
     was_sent_to: bool = False
     errors: dict[str, BaseException] = field(default_factory=dict)  # each node's first uncaught one
@@ -847,12 +849,37 @@ class LiveRun(ExtendedRun):
 
         if self.running and to_seconds(timeout_s):
             self._wait_for_results(timeout_s)
+        records = self.engine.shared_state.items[self._loop_id(node)]
+        return pd.DataFrame([record.row() for record in records])
+
+    def repeat_items(
+        self, numbers: int | Iterable[int], node: str | NodeId | None = None
+    ) -> LiveRun:
+        """Run chosen items of a loop again, and the steps outside it. Other items do not run.
+
+        Returns this object, which refers to the new run from then on. It waits if `Flow.run` did.
+
+        Args:
+            numbers: Those of their rows in `items`, from 0.
+            node: The *for each* node, if several have run.
+
+        Raises:
+            FlowError: There is no such item, or this is not the last run of the entire flow.
+            RunFailedError: It has waited, and a step has failed.
+        """
+        loop = self._loop_id(node)
+        chosen = chosen_items(loop, numbers, len(self.engine.shared_state.items[loop]))
+        if self._current.restart is None or not self.engine.is_batch:
+            raise FlowError("Only a batch that has run as a whole can repeat items. Run the flow.")
+        return self._current.restart(self, chosen)
+
+    def _loop_id(self, node: str | NodeId | None) -> str:
         loops = dict(self.engine.shared_state.items)
         ids = list(loops) if node is None else [self.document.find(id_or_name(node))["id"]]
         if len(ids) != 1 or ids[0] not in loops:
             names = ", ".join(f'"{id}"' for id in loops)
             raise FlowError(f"Name one of these loops: {names}." if loops else "No loop has run.")
-        return pd.DataFrame([record.row() for record in loops[ids[0]]])
+        return str(ids[0])
 
     def events(self) -> tuple[Event, ...]:
         """Return the last 10,000 events: debug messages, log entries and status changes.

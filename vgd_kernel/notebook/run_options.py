@@ -14,6 +14,7 @@ from vgd_kernel.services.pins import read_pin
 from vgd_kernel.services.run_record import APPENDS_VARIABLE
 from vgd_kernel.settings import whole_environment
 from vgd_kernel.toolkit.runtime.append_log import AppendLog
+from vgd_kernel.toolkit.runtime.items import Chosen, KeptItems
 from vgd_kernel.toolkit.runtime.platform_context import InNotebook
 from vgd_kernel.toolkit.runtime.read_files import ReadFiles
 from vgd_kernel.toolkit.runtime.watermarks import WATERMARKS_VARIABLE, WatermarkLog
@@ -40,6 +41,9 @@ def with_services(
         PinReader: PinReader(read_pin),
         ReadFiles: FileVersions(),
     }
+    if part is None:
+        is_continued, chosen = memory.continued_s is not None, Chosen(*memory.chosen_items)
+        services[KeptItems] = KeptItems(is_continued, chosen, memory.items_of_loops)
     variables = whole_environment()
     if job_log := variables.get(APPENDS_VARIABLE):  # its cells may do anything
         services[AppendLog] = AppendLog.of_job(Path(job_log), is_strict=False, is_nested=True)

@@ -73,6 +73,7 @@ class Continuation:
         memory, earlier = self._flow.inspection.steps, latest._flow.inspection.steps
         last = latest._last
         memory.writes, memory.nested_log = earlier.writes, earlier.nested_log
+        memory.items_of_loops = {} if is_full else earlier.items_of_loops
         is_unfinished = last is not None and engine_loop().call(_is_unfinished, last.engine)
         pressed = engine_loop().call(_pressed, last) if last and (is_unfinished or is_full) else []
         memory.continued_s = latest._began_s if is_unfinished and not is_full else None

@@ -20,6 +20,8 @@ FEATURE = Feature(
         "/deployments/{name}/recordings",
         "/jobs/{id}/runs/{run}/history",
         "/jobs/{id}/runs/{run}/retry",
+        "/jobs/{id}/runs/{run}/items",
+        "/jobs/{id}/runs/{run}/items/repeat",
     ),
     questions=("history.",),
     watches_replicas=True,

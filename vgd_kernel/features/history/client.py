@@ -27,3 +27,15 @@ class HistoryCalls(BaseClient):
         """Retry a failed run from the point of failure, and return the new run."""
         address = url_path("jobs", job, "runs", run, "retry")
         return self._call("POST", address, json={"node": node}, wait_s=READING_S)
+
+    def run_items(self, job: str, run: str) -> Json:
+        """Return the finished items of a run's loops, by the ID of each *for each* node."""
+        address = url_path("jobs", job, "runs", run, "items")
+        return dict(self._call("GET", address, wait_s=READING_S)["loops"])
+
+    def repeat_items(self, job: str, run: str, numbers: list[int], *, node: str = "") -> Json:
+        """Resume a run with chosen items of a loop, and return the new run."""
+        address = url_path("jobs", job, "runs", run, "items", "repeat")
+        return self._call(
+            "POST", address, json={"numbers": numbers, "node": node}, wait_s=READING_S
+        )

@@ -9,6 +9,7 @@ from typing import Any
 from vgd_kernel.features.jobs.decisions import overwrite_warning
 from vgd_kernel.features.jobs.histories import histories_of
 from vgd_kernel.features.jobs.model import ENDED, Job, JobRun
+from vgd_kernel.features.jobs.run_history.items import stored_items
 from vgd_kernel.features.jobs.run_history.retry import Retry, RetryError
 from vgd_kernel.features.jobs.run_history.stored import INDEX, StoredRun
 from vgd_kernel.features.jobs.run_history.values import HistoryError
@@ -17,6 +18,7 @@ from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.secrets import SecretStore
+from vgd_kernel.toolkit.runtime.items import chosen_items
 
 Json = dict[str, Any]
 
@@ -137,6 +139,31 @@ class JobHistories:
         if warning := overwrite_warning(run, runs):
             retry.plan.note += f" {warning}"
         return retry
+
+    async def items(self, job_id: str, run_id: str) -> dict[str, list[Json]]:
+        """Return the finished items of a run's loops, by the ID of each *for each* node."""
+        run = await self._schedule.run(job_id, run_id)
+        return await asyncio.to_thread(stored_items, self._root / run.folder) if run.folder else {}
+
+    async def repeat_items(
+        self, job_id: str, run_id: str, numbers: list[int], node: str, *, cause: str
+    ) -> Json:
+        """Queue a run that resumes another one, and runs chosen items of a loop again.
+
+        Raises:
+            FlowError: The run has not ended, or has no such items.
+        """
+        if (await self._schedule.run(job_id, run_id)).state not in ENDED:
+            raise RetryError("The run has not ended. Wait for it, or cancel it.")
+        if not (loops := await self.items(job_id, run_id)):
+            raise RetryError("The run has no items of a loop, or its history has expired.")
+        ids = [(await self.open(job_id, run_id))[1].find(node)] if node else list(loops)
+        if len(ids) != 1 or ids[0] not in loops:
+            raise RetryError(f"Name one of these loops: {', '.join(loops)}.")
+        chosen = chosen_items(ids[0], numbers, loops[ids[0]][-1]["number"] + 1)
+        items = {chosen.loop: list(chosen.numbers)}
+        queued = await self._schedule.run_now(job_id, cause=cause, resumes=run_id, items=items)
+        return queued.model_dump(mode="json")
 
     async def _is_effective_retry(self, retry: JobRun) -> bool:
         """Return whether a retry has delivered messages or will; a refused one has not."""

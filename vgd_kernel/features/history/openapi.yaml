@@ -112,6 +112,54 @@ paths:
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
         "409": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/runs/{run}/items:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+      - {$ref: "#/components/parameters/run"}
+    get:
+      summary: List the finished items of a run's loops.
+      operationId: listRunItems
+      x-permission: jobs:read
+      responses:
+        "200":
+          description: The items, by the ID of each *for each* node.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [loops]
+                properties:
+                  loops:
+                    type: object
+                    description: "Each item has `number`, `label`, `values`, `state`, `worker`, `duration_s`, `rows`, `error`, `step` and `notebooks`."
+                    additionalProperties: {type: array, items: {type: object}}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/runs/{run}/items/repeat:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+      - {$ref: "#/components/parameters/run"}
+    post:
+      summary: Resume a run, and run chosen items of a loop again.
+      description: The other items keep their results. The steps outside the loop run again.
+      operationId: repeatItems
+      x-permission: jobs:run
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [numbers]
+              properties:
+                numbers: {type: array, items: {type: integer}, description: "The numbers of the items, from 0."}
+                node: {type: string, description: "The ID or name of the *for each* node, if there are several."}
+      responses:
+        "202": {$ref: "#/components/responses/JobRun"}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+        "409": {$ref: "#/components/responses/Refused"}
 components:
   parameters:
     entry: {name: entry, in: path, required: true, schema: {type: string}, description: "The ID of a history entry. For a run, `latest` is its last failed flow, or else its last one."}

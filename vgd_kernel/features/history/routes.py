@@ -30,6 +30,13 @@ class RetryBody(Body):
     node: str = ""
 
 
+class RepeatBody(Body):
+    """The numbers of the items to run again; ``node`` names their loop, if there are several."""
+
+    numbers: list[int]
+    node: str = ""
+
+
 class _ViewHandler(VGDHandler):
     async def show(
         self,
@@ -143,6 +150,24 @@ class RetryHandler(VGDHandler):
         self.answer(await histories.retry(id, run, body.node, cause=f"retry by {self.user}"), 202)
 
 
+class ItemsHandler(VGDHandler):
+    @allowed("jobs:read", share="job")
+    async def get(self, id: str, run: str) -> None:
+        """Return the finished items of a run's loops."""
+        self.answer({"loops": await (await self.platform())[JobHistories].items(id, run)})
+
+
+class RepeatItemsHandler(VGDHandler):
+    @allowed("jobs:run", share="job")
+    async def post(self, id: str, run: str) -> None:
+        """Resume a run, and run chosen items of a loop again."""
+        body, histories = self.body(RepeatBody), (await self.platform())[JobHistories]
+        cause = f"items repeated by {self.user}"
+        self.answer(
+            await histories.repeat_items(id, run, body.numbers, body.node, cause=cause), 202
+        )
+
+
 class MessageHistoryHandler(VGDHandler):
     @allowed("deployments:read", share="deployment")
     async def get(self, name: str) -> None:
@@ -180,6 +205,8 @@ ROUTES = [
     ("/jobs/{id}/runs/{run}/history/{entry}", RunEntryHandler),
     ("/jobs/{id}/runs/{run}/history/{entry}/{view}", RunViewHandler),
     ("/jobs/{id}/runs/{run}/retry", RetryHandler),
+    ("/jobs/{id}/runs/{run}/items", ItemsHandler),
+    ("/jobs/{id}/runs/{run}/items/repeat", RepeatItemsHandler),
     ("/deployments/{name}/recordings", MessageHistoryHandler),
     ("/deployments/{name}/recordings/{entry}", MessageEntryHandler),
     ("/deployments/{name}/recordings/{entry}/{view}", MessageViewHandler),

@@ -41,3 +41,14 @@ def last_run(runs: Sequence[Mapping[str, Any]], *states: str) -> str:
         if run["state"] in states if states else run["started"] is not None:
             return str(run["id"])
     raise FlowError(f"The job has no {states[0] + ' ' if states else ''}run.")
+
+
+def items_of_loop(loops: dict[str, Any], node: str) -> dict[int, dict[str, Any]]:
+    """Return the rows of ``items()`` by number, from the server's items of a run's loops."""
+    from vgd_kernel.toolkit.runtime.items import ItemRecord
+
+    ids = [node] if node else list(loops)
+    if len(ids) != 1 or ids[0] not in loops:
+        names = ", ".join(f'"{id}"' for id in loops)
+        raise FlowError(f"Name one of these loops: {names}." if loops else "No loop has run.")
+    return {item.pop("number"): ItemRecord(**item).row() for item in loops[ids[0]]}

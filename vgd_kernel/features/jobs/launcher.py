@@ -6,6 +6,7 @@ It also tracks the progress of runs, reads their logs, and deletes the folders o
 import asyncio
 import contextlib
 import errno
+import json
 import logging
 import shutil
 import tempfile
@@ -29,6 +30,7 @@ from vgd_kernel.features.jobs.running.folder import (
     LOG,
     NEW_RUN_VARIABLE,
     RECORD_PANDAS_VARIABLE,
+    REPEAT_VARIABLE,
     RETRY_VARIABLE,
     RUNS,
     files_of,
@@ -180,7 +182,7 @@ class RunLauncher:
         self, job: Job, run: JobRun, resumes: str, fills: Sequence[str], source: Path | None
     ) -> dict[str, Any]:
         target = await asyncio.to_thread(self._checks.path, job.target)
-        is_flow = kind_of(target) == "flow"
+        is_flow, items = kind_of(target) == "flow", run.repeated_items
         variables = await asyncio.to_thread(self.variables, job.id) if is_flow else {}
         options = {"kernel": job.kernel, "traceparent": run.traceparent, "source": source}
         arguments: dict[str, Any] = {name: value for name, value in options.items() if value}
@@ -201,6 +203,7 @@ class RunLauncher:
                     variables={
                         **variables,
                         **({RETRY_VARIABLE: run.retry_of} if run.retry_of else {}),
+                        **({REPEAT_VARIABLE: json.dumps(items)} if items else {}),
                         **({FILLS_VARIABLE: " ".join(fills)} if fills else {}),
                         **({NEW_RUN_VARIABLE: "1"} if fills and not run.backfill else {}),
                         **({RECORD_PANDAS_VARIABLE: "1"} if job.record_pandas else {}),

@@ -346,6 +346,7 @@ class JobRun(_Part):
         revision: A digest of its job's steps when its last attempt started.
         resumes: Id of the run that it resumes, if any.
         retry_of: Id of the run that it continues from the failed node, if any.
+        repeated_items: The numbers of the items that it was asked to repeat, by the ID of the loop.
         within: Id of the run that started it and waits for it, if any.
         folder: Path of its folder below the server's root; empty until it starts.
         output: Path of the executed copy below the server's root, if any.
@@ -381,6 +382,7 @@ class JobRun(_Part):
     revision: str = ""
     resumes: str = ""
     retry_of: str = ""
+    repeated_items: dict[str, list[int]] = Field(default_factory=dict)
     within: str = ""
     traceparent: str = ""
     folder: str = ""

@@ -1068,6 +1068,7 @@ components:
         refresh: {type: string, description: "The ID of the refresh that it belongs to, if any."}
         append_again: {type: boolean, description: It may repeat the appends of an earlier run.}
         appended_before: {type: array, items: {type: string}, description: The datasets to which an earlier run has appended for the same day.}
+        repeated_items: {type: object, additionalProperties: {type: array, items: {type: integer}}, description: "The numbers of the items that it was asked to repeat, by the ID of their loop."}
         retry_of: {type: string, description: The ID of the run that it retries from the failed node.}
         note: {type: string, description: "In the response to a retry: what the retry does."}
         within: {type: string, description: The ID of the parent run that waits for it.}

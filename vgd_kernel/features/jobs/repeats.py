@@ -158,7 +158,10 @@ class RepeatGuard:
         if not continues_failed_runs(run):
             return set()
         runs = self._store[RunTable]
-        failed = filter(None, map(runs.get, runs.failed_for(job, run)))
+        failed = [*filter(None, map(runs.get, runs.failed_for(job, run)))]
+        last = run
+        while run.repeated_items and (earlier := runs.get(last.resumes or last.retry_of)):
+            failed.append(last := earlier)  # its appends are skipped too, although it has succeeded
         # a retry from the failed node does not reach the steps before it
         return {each.id for each in failed if run.retry_of or not self.reason_not_to_repeat(each)}
 

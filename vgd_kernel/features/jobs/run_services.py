@@ -6,10 +6,10 @@ import sys
 from collections.abc import Mapping
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.jobs.mailer import Mailer
-from vgd_kernel.model.services import JobStarter, NotebookRunner
+from vgd_kernel.model.services import JobStarter, NotebookRunner, StepDigests
 from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.services.run_record import HistoryFactory, RunHistory
 from vgd_kernel.settings import Settings, whole_environment
@@ -31,6 +31,7 @@ def services(settings: Settings) -> dict[type, object]:
         JobStarter: LazyProxy(_server_jobs),
         Mailer: LazyProxy(partial(_mailer, settings)),
         HistoryFactory: _history,
+        StepDigests: _step_digest,
     }
 
 
@@ -38,6 +39,12 @@ def _history(folder: Path, document: FlowDocument, registry: Registry) -> RunHis
     from vgd_kernel.features.jobs.run_history.writer import HistoryWriter
 
     return HistoryWriter(folder, document, registry)
+
+
+def _step_digest(*arguments: Any) -> str:
+    from vgd_kernel.features.jobs.run_history.items import step_digest
+
+    return step_digest(*arguments)
 
 
 def _notebooks(at_once: int) -> Notebooks:

@@ -354,6 +354,7 @@ class Schedule:
         due_time: str = "",
         repeats: str = "",
         append_again: bool = False,
+        items: Mapping[str, list[int]] | None = None,
     ) -> JobRun:
         """Queue one run of a job, and return it.
 
@@ -368,6 +369,7 @@ class Schedule:
                 ``resumes`` or ``within``, else the value of the due time's parameter, else now.
             repeats: Id of an earlier run, whose parameters are used instead of the job's.
             append_again: Run even if the job has appended for that day; see `repeats`.
+            items: With ``resumes``, the numbers of the items to run again, by the ID of their loop.
 
         Raises:
             RepeatedAppendError: It has, and that is not confirmed.
@@ -398,6 +400,7 @@ class Schedule:
             due_parameter=origin.due_parameter if origin else "",
             cause=cause,
             resumes=resumes,
+            repeated_items=dict(items or {}),
             within=within,
             supplied=tuple(dict.fromkeys([*(earlier.supplied if earlier else ()), *values])),
             traceparent=traceparent,

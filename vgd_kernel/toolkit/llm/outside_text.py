@@ -9,7 +9,10 @@ from vgd_kernel.model.registry import has_role
 from vgd_kernel.toolkit.runtime.platform_context import observer_context, platform
 
 STAND_IN = "outside-text:"
-"""The ID prefix of a junction that stands for such a node on another worker."""
+"""The ID prefix of a junction that stands for such a node on another worker.
+
+In the lane of a loop, the rest of the ID names a node that passes such text on from outside.
+"""
 
 
 def gets_outside_text(ctx: Context) -> bool:
@@ -26,7 +29,9 @@ def leads_to_outside_text(ctx: Context) -> bool:
 
 def after_outside_text(nodes: Mapping[str, Mapping[str, Any]]) -> set[str]:
     """Return the IDs of the nodes of an expanded flow that are downstream of outside text."""
-    readers = {id for id, entry in nodes.items() if has_role(entry, "outside text")}
+    readers = {
+        id for id, x in nodes.items() if has_role(x, "outside text") or id.startswith(STAND_IN)
+    }
     wires = [(id, target) for id, entry in nodes.items() for _, target in wires_of(entry)]
     calls = [(id, callee) for id, entry in nodes.items() for callee in _callees(entry)]
     return _downstream(readers, wires, calls)
@@ -42,6 +47,7 @@ def _running_flow(ctx: Context) -> tuple[set[str], _Edges, _Edges]:
         for id, node in configs.items()
         if "outside text" in node.spec.roles or id.startswith(STAND_IN)
     }
+    readers |= {id.removeprefix(STAND_IN) for id in readers} & configs.keys()
     if not readers:
         return readers, [], []
     wires = [(id, receiver) for id in configs for receiver, _ in run.receivers(id)]

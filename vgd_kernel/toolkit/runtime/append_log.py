@@ -10,7 +10,7 @@ import contextlib
 import json
 import time
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from dataclasses import asdict, field, replace
 from functools import cache
 from pathlib import Path
@@ -45,6 +45,7 @@ class Write:
         after: Describes the file after the change.
         time_s: When it happened, in epoch time.
         is_nested: A flow inside a notebook made it.
+        item: The key of the loop's item that made it, if any.
     """
 
     node: str
@@ -55,6 +56,7 @@ class Write:
     after: str
     time_s: float = field(default_factory=time.time)
     is_nested: bool = False
+    item: str = ""
 
 
 UNKNOWN = Write("", "", "", "", "", "", 0.0)
@@ -140,6 +142,13 @@ class AppendLog:
             self.unmatched.remove(write)
             if self._file is not None:
                 store(self._file, [write])
+
+    def reach_items(self, keys: Container[str]) -> None:
+        """Do the same for all writes of the items of a loop that do not run again."""
+        reached = [write for write in self.unmatched if write.item in keys]
+        self.unmatched = [write for write in self.unmatched if write.item not in keys]
+        if self._file is not None and reached:
+            store(self._file, reached)
 
     def announce(self, write: Write) -> None:
         """Record a write before it begins, only for the later attempts of a job's run."""

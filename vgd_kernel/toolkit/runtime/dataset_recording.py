@@ -36,6 +36,7 @@ from vgd_kernel.toolkit.runtime.datasets import (
     read_accesses,
 )
 from vgd_kernel.toolkit.runtime.folders import absolute_file
+from vgd_kernel.toolkit.runtime.items import item_of
 from vgd_kernel.toolkit.runtime.path_files import files_at
 from vgd_kernel.toolkit.runtime.path_templates import VARIABLE
 from vgd_kernel.toolkit.runtime.platform_context import platform
@@ -190,9 +191,10 @@ class DatasetRecorder:
     def add(self, dataset: Dataset, action: Action, time_s: float = 0, **details: Any) -> None:
         """Record an access to any dataset; see `DatasetAccess`. The time is now by default."""
         with self.guarded():
-            self.log.add(
-                DatasetAccess(dataset, action, self.step, time_s or time.time(), **details)
-            )
+            access = DatasetAccess(dataset, action, self.step, time_s or time.time(), **details)
+            self.log.add(access)
+            if item := item_of(self._ctx):
+                item.accesses.append(access)
 
     @contextmanager
     def guarded(self) -> Iterator[None]:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.cli.terminal import say
-from vgd_kernel.features.history.rows import comparison_row, last_run, node_row
+from vgd_kernel.features.history.rows import comparison_row, items_of_loop, last_run, node_row
 from vgd_kernel.features.jobs.cli.progress import add_yes, confirm_retry, watch_run
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.toolkit.values.serialize import to_jsonable, to_line
@@ -25,6 +25,8 @@ PERMISSION = {
     "show": "jobs:read",
     "compare": "jobs:read",
     "retry": "jobs:run",
+    "items": "jobs:read",
+    "repeat": "jobs:run",
     "messages": "deployments:read",
 }
 
@@ -32,6 +34,8 @@ _VERBS = {
     "show": "show each node of a job's run, or the data of one node",
     "compare": "compare two runs of a job node by node",
     "retry": "retry a failed run from the failed node, and wait for it to finish",
+    "items": "list the items of a loop in a job's run",
+    "repeat": "run chosen items of a loop again, and wait for the run to finish",
     "messages": "list the recorded messages of a deployment, or show one of them",
 }
 _NODE = ("name", "type", "state", "received", "sent", "rows", "duration_s", "error")
@@ -42,20 +46,29 @@ Json = dict[str, Any]
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
     parsers = {verb: verbs.add_parser(verb, help=t, description=t) for verb, t in _VERBS.items()}
-    for verb in ("show", "compare", "retry"):
+    for verb in ("show", "compare", "retry", "items", "repeat"):
         parsers[verb].add_argument("job", metavar="JOB", help="ID or name")
     parsers["compare"].add_argument("before", metavar="BEFORE", help="ID of the earlier run")
-    for verb, default in (("show", "last"), ("compare", "last"), ("retry", "last failed")):
-        text = f"run ID (default: the {default} run)"
+    for verb in ("show", "compare", "retry", "items", "repeat"):
+        text = f"run ID (default: the {'last failed' if verb == 'retry' else 'last'} run)"
         parsers[verb].add_argument("run_id", metavar="RUN", nargs="?", default="", help=text)
     parsers["show"].add_argument(
         "--flow", metavar="NUMBER", default="latest",
         help="flow number in a notebook, from 1 (default: the last failed flow, or the last)",
     )  # fmt: skip
-    parsers["retry"].add_argument(
-        "--no-wait", action="store_true", help="do not wait for the run to finish"
-    )
-    add_yes(parsers["retry"])
+    parsers["repeat"].add_argument(
+        "--items", metavar="NUMBER", type=int, nargs="+", required=True,
+        help="numbers of the items, as `vgd history items` lists them",
+    )  # fmt: skip
+    for verb in ("items", "repeat"):
+        parsers[verb].add_argument(
+            "--node", default="", help="ID of the loop, if there are several"
+        )
+    for verb in ("retry", "repeat"):
+        parsers[verb].add_argument(
+            "--no-wait", action="store_true", help="do not wait for the run to finish"
+        )
+        add_yes(parsers[verb])
     parsers["messages"].add_argument("name", metavar="NAME", help="name of the deployment")
     parsers["messages"].add_argument("id", metavar="MESSAGE", nargs="?", help="message ID")
     for verb in ("show", "messages"):
@@ -82,11 +95,19 @@ def run(arguments: argparse.Namespace) -> int:
             if not arguments.json:
                 _print_changed_rows(rows)
             return 0
+        if arguments.verb == "items":
+            items = items_of_loop(client.run_items(job, run_id), arguments.node)
+            rows = [{"#": number, **row} for number, row in items.items()]
+            print_rows(rows, tuple(rows[0]), as_json=arguments.json)
+            return 0
         warnings = client.retry_warnings(job, run=run_id)
         if not confirm_retry(warnings, arguments):
             return 1
-        started = client.retry_run(job, run_id)
-        if not arguments.json:
+        if arguments.verb == "repeat":
+            started = client.repeat_items(job, run_id, arguments.items, node=arguments.node)
+        else:
+            started = client.retry_run(job, run_id)
+        if "note" in started and not arguments.json:
             say(started["note"].removesuffix(" ".join(warnings)).strip(), error=True)
         if not arguments.no_wait:
             started |= watch_run(client, job, started["id"], timeout_s=float("inf"))

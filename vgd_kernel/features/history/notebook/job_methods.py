@@ -1,15 +1,20 @@
 """The history of a job's runs, as methods of `Job`."""
 
+from collections.abc import Iterable
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.history.notebook.run_history import RunHistory
-from vgd_kernel.features.history.rows import last_run
+from vgd_kernel.features.history.rows import items_of_loop, last_run
 from vgd_kernel.features.jobs.cli.progress import watch_run
 from vgd_kernel.features.jobs.notebook.base_job import BaseJob, show_warnings
 from vgd_kernel.features.jobs.notebook.job_runs import ShownRun
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.toolkit.runtime.items import MAX_ITEMS, chosen_items
 from vgd_kernel.toolkit.units.times import Duration, to_seconds
+
+if TYPE_CHECKING:
+    import pandas as pd
 
 
 class JobHistory(BaseJob):
@@ -67,6 +72,56 @@ class JobHistory(BaseJob):
         run = run or last_run(server.runs(self.id), "failed")
         show_warnings({"warnings": server.retry_warnings(self.id, run=run)})
         started = server.retry_run(self.id, run, node=node)
+        if wait:
+            started |= watch_run(server, self.id, started["id"], timeout_s=to_seconds(timeout_s))
+        return ShownRun(started)
+
+    def items(self, run: str = "", *, node: str = "") -> pd.DataFrame:
+        """Return a row for each finished item of a run's loop, with its number as the index.
+
+        Args:
+            run: The run ID. Defaults to the latest run.
+            node: The ID of the *for each* node, if several have run.
+
+        Raises:
+            FlowError: No loop has run, or it is not clear which one is meant.
+        """
+        import pandas as pd
+
+        server = self._server()
+        items = items_of_loop(
+            server.run_items(self.id, run or last_run(server.runs(self.id))), node
+        )
+        return pd.DataFrame(list(items.values()), index=list(items))
+
+    def repeat_items(
+        self,
+        numbers: int | Iterable[int],
+        run: str = "",
+        *,
+        node: str = "",
+        wait: bool = True,
+        timeout_s: Duration = 300.0,
+    ) -> dict[str, Any]:
+        """Resume a run with chosen items of a loop, and return the new run.
+
+        The other items keep their results. The steps outside the loop run again.
+
+        Args:
+            numbers: Those of their rows in `items`, from 0.
+            run: The run ID. Defaults to the latest run.
+            node: The *for each* node, if several have run.
+            wait: Wait for the new run to finish before returning.
+            timeout_s: The timeout in seconds.
+
+        Raises:
+            FlowError: A number is invalid.
+            ServerError: The run has no such items.
+        """
+        server, chosen = self._server(), chosen_items(node, numbers, MAX_ITEMS)
+        run = run or last_run(server.runs(self.id))
+        show_warnings({"warnings": server.retry_warnings(self.id, run=run)})
+        started = server.repeat_items(self.id, run, list(chosen.numbers), node=node)
         if wait:
             started |= watch_run(server, self.id, started["id"], timeout_s=to_seconds(timeout_s))
         return ShownRun(started)

@@ -30,6 +30,7 @@ from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.reporting.verdict import Verdict
 from vgd_kernel.features.jobs.run_history.graph import Graph
+from vgd_kernel.features.jobs.run_history.items import JobItems
 from vgd_kernel.features.jobs.run_history.retry import Retry
 from vgd_kernel.features.jobs.run_history.stored import StoredRun
 from vgd_kernel.features.jobs.run_history.writer import HistoryWriter
@@ -38,6 +39,7 @@ from vgd_kernel.features.jobs.running.flow_parameters import read_flow, with_job
 from vgd_kernel.features.jobs.running.folder import (
     APPENDS,
     NEW_RUN_VARIABLE,
+    REPEAT_VARIABLE,
     RETRIED,
     TYPED_FIELDS_VARIABLE,
     WITH_TABLES,
@@ -49,6 +51,7 @@ from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.catalog.traits import declares
 from vgd_kernel.model.document.tab_parameters import hidden_variable_warnings
 from vgd_kernel.model.errors import error_type, group_by_package
+from vgd_kernel.model.services import RESUMED_SINCE
 from vgd_kernel.services.heavy.pool import make_sleep_interruptible
 from vgd_kernel.services.interrupts import STOP_GRACE_S, interrupt_all
 from vgd_kernel.services.run_record import HISTORY
@@ -58,6 +61,7 @@ from vgd_kernel.toolkit.llm.tools import shortened
 from vgd_kernel.toolkit.python.environment import PythonEnvironments
 from vgd_kernel.toolkit.python.libraries import preload
 from vgd_kernel.toolkit.runtime.append_log import AppendLog, add_warning
+from vgd_kernel.toolkit.runtime.items import Chosen, KeptItems
 from vgd_kernel.toolkit.runtime.watermarks import WATERMARKS_VARIABLE, WatermarkLog
 from vgd_kernel.toolkit.security.confinement import Policy
 from vgd_kernel.toolkit.security.redaction import redact, typed_fields
@@ -129,6 +133,10 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
         services[EndsWhenIdle] = EndsWhenIdle()
     is_new = NEW_RUN_VARIABLE in whole_environment()
     services[AppendLog] = AppendLog.of_job(folder / APPENDS, is_strict=not is_new)
+    is_continued = retry is not None or RESUMED_SINCE in whole_environment()
+    items = json.loads(whole_environment().get(REPEAT_VARIABLE) or "{}")
+    chosen = Chosen(*items.popitem()) if items else Chosen()
+    services[KeptItems] = JobItems(folder, is_continued=is_continued, chosen=chosen)
     if watermarks := whole_environment().get(WATERMARKS_VARIABLE):
         services[WatermarkLog] = WatermarkLog(Path(watermarks))
     typed_fields.update(json.loads(whole_environment().get(TYPED_FIELDS_VARIABLE) or "{}"))

@@ -180,7 +180,7 @@ class Notebook(Node):
                     offered=offered,
                     output=Path(locate(output)) if output else None,
                     inputs=self.inputs,
-                    since=since(),
+                    since=None if item and item.is_chosen else since(),
                     progress=lambda text: ctx.status("blue", "dot", text),
                     step=StepRun(
                         item.run_id if item else platform(ctx).run_id,

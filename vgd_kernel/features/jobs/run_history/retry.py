@@ -34,7 +34,6 @@ from vgd_kernel.model.message import SENDER, clone
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.secrets.intake import VALUE
-from vgd_kernel.toolkit.runtime.repetition import effect_of
 from vgd_kernel.toolkit.security.literal_secrets import references_in, replace_references
 from vgd_kernel.toolkit.security.secret_stripping import with_references
 from vgd_kernel.toolkit.values.deferred import NOT_STORED
@@ -150,25 +149,11 @@ class Retry:
                 for id in new.nodes
                 if id in {*changes, *broken} and not any(s in path for s, _ in new.incoming[id])
             ] or broken
-        self._check_loops()
         self._add_replays(plan, path)
         skipped = [id for id in new.nodes if self._has_run(id) and id not in plan.nodes]
         self._write_note(plan, changes, skipped)
         self._warn_of_steps(plan, skipped)
         return plan
-
-    def _check_loops(self) -> None:
-        """Refuse to run all items of a failed loop again, if the finished ones have added rows."""
-        for id, start in self._loop_of.items():
-            config = self._new.config(id) if id in self._new.nodes else None
-            if start not in self._broken or config is None or self._new.runs_notebook(id):
-                continue
-            replaces = config.written_targets() and not getattr(config, "append", False)
-            if effect_of(config).kind == "writes" and not replaces:
-                raise RetryError(
-                    f"A retry would run {self._name(id)} again for the items that have finished. "
-                    "Resume the run instead."
-                )
 
     def _add_replays(self, plan: RetryPlan, path: set[str]) -> None:
         """Add the stored messages to send again. ``path`` has the nodes that follow a change."""

@@ -55,6 +55,9 @@ TYPED_FIELDS_VARIABLE = "VGD_TYPED_FIELDS"
 RETRY_VARIABLE = "VGD_RETRY_OF"
 """Environment variable of a retry from a node: the id of the run that it continues."""
 
+REPEAT_VARIABLE = "VGD_REPEAT_ITEMS"
+"""Environment variable of a run that repeats chosen items: their numbers by loop, as JSON."""
+
 FILLS_VARIABLE = "VGD_FILLS"
 """Environment variable of a run for a past due time: the ids of the failed runs for that time."""
 
@@ -119,6 +122,7 @@ def begin_appends(folder: Path, *, is_incomplete: bool = False) -> None:
                 retried = each / APPENDS if other["run"] == record["retried"] else retried
     # a retry from a node does not repeat the finished appends, so it would never reach them
     reached = [each for each in last_attempt(retried) if record["retried"] and not each.is_nested]
+    reached = [each for each in reached if not each.item]  # a failed item runs again as a whole
     writes = read_writes(files)
     if is_incomplete:
         writes = [*writes, UNKNOWN]

@@ -37,6 +37,7 @@ from vgd_kernel.toolkit.runtime.append_log import (
     warn_of_repeat,
 )
 from vgd_kernel.toolkit.runtime.buffering import derived_id
+from vgd_kernel.toolkit.runtime.items import item_of
 from vgd_kernel.toolkit.runtime.platform_context import platform
 
 _WRITING_FUNCTIONS = {
@@ -334,6 +335,8 @@ class Attempts:
     def _record(self, part: str, rows: str, before: str, after: str) -> Write:
         log = self._log
         write = Write(self._ctx.id, self._store, part, rows, before, after, is_nested=log.is_nested)
+        if item := item_of(self._ctx):
+            write = replace(write, item=item.key)
         log.add(write)
         return write
 

@@ -83,7 +83,7 @@ class Appends:
                         return None
                 may_repeat = rows and is_first and target.may_have_rows(is_strict=is_strict)
                 change = target.file, target.part, rows, target.state(), ""
-                write = Write(node, *change, is_nested=log.is_nested)
+                write = Write(node, *change, is_nested=log.is_nested, item=item.key if item else "")
                 with self._announced(write, target, log, is_doubled=bool(may_repeat)):
                     warnings = save()
                     log.add(replace(write, after=target.state(), time_s=time.time()))

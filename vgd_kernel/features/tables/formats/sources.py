@@ -128,16 +128,16 @@ def _too_large(name: str, options: Options, when: str = "") -> TooLargeError:
     return TooLargeError(f"{name} is larger than {limit}{when}. Split the file.")
 
 
-def local_files(location: str, guard: Guard) -> list[Path]:
+def local_files(location: str, guard: Guard, limit: int = 0) -> list[Path]:
     """Return the tables among the `files_at` a path, folder or pattern.
 
     Raises:
         TableError: There is none.
     """
-    return [source.path for source in local_sources(location, guard)]
+    return [source.path for source in local_sources(location, guard, limit)]
 
 
-def local_sources(location: str, guard: Guard) -> list[Source]:
+def local_sources(location: str, guard: Guard, limit: int = 0) -> list[Source]:
     """Return what `local_files` does, with the names and partitions of the files."""
     path = Path(location).expanduser()
     names, base = files_at(location, guard), base_folder(path)
@@ -156,6 +156,7 @@ def local_sources(location: str, guard: Guard) -> list[Source]:
         names = _in_order(x for x in names if not (guard.allows_path(x) and is_side_file(Path(x))))
     if not names:
         raise _not_found(location, path, guard)
+    _check_count(names, limit)
     for name in names:  # a table without one of its files would be a wrong result
         guard.check_path(name)
     warnings += _unread_key(base)
@@ -281,10 +282,12 @@ def _tables(names: Iterable[str]) -> list[str]:
 
 def _in_order(names: Iterable[str]) -> list[str]:
     """Sort names in natural order, without hidden files and Excel's lock files."""
-    shown = [name for name in names if not is_clutter(name)]
-    if len(shown) > MAX_FILES:
-        raise TableError(f"{len(shown):,} files match; the limit is {MAX_FILES:,}.")
-    return in_order(shown)
+    return in_order([name for name in names if not is_clutter(name)])
+
+
+def _check_count(names: list[str], limit: int = 0) -> None:
+    if len(names) > (limit := limit or MAX_FILES):
+        raise TableError(f"{len(names):,} files match; the limit is {limit:,}.")
 
 
 def _download(url: str, scratch: Path, options: Options) -> Source:
@@ -366,8 +369,8 @@ def _check_storage(protocol: str, arguments: Mapping[str, Any], guard: Guard) ->
     guard.check_url(arguments["endpoint_url"])
 
 
-def remote_files(url: str, options: Options) -> list[str]:
-    """Return the URLs of the files that a remote folder or pattern refers to.
+def remote_files(url: str, options: Options) -> dict[str, str]:
+    """Return the version of each file that a remote folder or pattern refers to, by its URL.
 
     Raises:
         TableError: There is none, or they cannot be listed.
@@ -378,7 +381,9 @@ def remote_files(url: str, options: Options) -> list[str]:
         names, _ = _remote_names(system, path)
         if not names:
             raise FileNotFoundError(path)
-        return [system.unstrip_protocol(name) for name in names]
+        folders = {posixpath.dirname(name) for name in names}
+        listed = {x["name"]: x for folder in folders for x in system.ls(folder, detail=True)}
+        return {system.unstrip_protocol(name): str(listed.get(name)) for name in names}
 
 
 def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterator[Source]:
@@ -387,6 +392,7 @@ def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterato
         names, warnings = _remote_names(system, path)
         if not names:
             raise FileNotFoundError(path)
+        _check_count(names)
         _refuse_delta_lake(map(PurePosixPath, {*names} - {path}), system.isdir)
         base = re.sub(r"[^/]*[*?[].*", "", path) if names != [path] else posixpath.dirname(path)
         described = _described([relative_path(name, base or ".") for name in names])
@@ -483,6 +489,7 @@ def _unpacked(source: Source, scratch: Path, options: Options) -> Iterator[Sourc
                     raise _too_large(source.name, options, " when decompressed")
                 inside = archive.namelist()
                 names = [] if {"[Content_Types].xml", "mimetype"} & set(inside) else _tables(inside)
+                _check_count(names)
                 for name, constants in zip(names, partition_values(names), strict=True):
                     with archive.open(name) as member:
                         origin = source.origin if len(inside) == 1 else ""

@@ -8,6 +8,7 @@ The core finds a loop's body (`model.document.loops`), and runs it as one batch 
 - `service`: the handler of *for each*, which runs a `driver.Round` for each message.
 - `driver`: hands the items to ``at_once`` places, and keeps their records and results.
 - `places`: where items run. `process_lane` is the other side of a process.
+- `repeats`: the items that need not run again, after a failure or with ``reuse``.
 - `results`: the table of *collect*.
 
 **A new place** implements `places.Place`, and gets an entry in `places.PLACES` and a choice in the
@@ -15,8 +16,8 @@ node's ``run_in``. It receives the `Body` once, and then one `Task` at a time, f
 an `Outcome`. All three can be pickled.
 
 **An item's record and result** pass through `driver.Round.finish`, and only items that are still
-``waiting`` run. So whatever resumes or reuses items calls that with the stored outcomes, before
-`Round.run`. `Item.key` identifies an item in every attempt.
+``waiting`` run. `repeats` calls that with the stored outcomes, before the first item runs.
+`Item.key` identifies an item in every attempt.
 
 **The canvas** gets ``items`` in the status of *for each*: ``total``, ``counts`` by state, and
 ``states``, the states of the first 200. The node answers the query ``items`` with their records,

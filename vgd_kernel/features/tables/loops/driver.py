@@ -11,13 +11,21 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.engine.loops import Body, Outcome, RunningLoop, Task
 from vgd_kernel.features.tables.loops.items import Items
 from vgd_kernel.features.tables.loops.places import PLACES, Place
+from vgd_kernel.features.tables.loops.repeats import Repeats
 from vgd_kernel.features.tables.loops.results import result_table
 from vgd_kernel.features.tables.loops.writes import check_writes
 from vgd_kernel.features.tables.steps.table import counted
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import READ_FROM, RUN_IDS, SHARED_KEYS, clone
-from vgd_kernel.toolkit.runtime.items import Item, ItemRecord, ItemState, ItemStates
+from vgd_kernel.toolkit.runtime.items import (
+    EARLIER_RUN,
+    Item,
+    ItemRecord,
+    ItemState,
+    ItemStates,
+    item_keys,
+)
 from vgd_kernel.toolkit.runtime.step_progress import StepProgress
 from vgd_kernel.toolkit.security.redaction import redact
 
@@ -42,6 +50,7 @@ class Round:
 
     Attributes:
         records: One for each item, in their order.
+        keys: The `Item.key` of each.
         tables: For each *collect* node, the tables of the finished items by their positions.
         warnings: Those that the results have carried, each with its item.
         closing: The tasks that close the places, which outlast a canceled round.
@@ -52,6 +61,7 @@ class Round:
     ) -> None:
         self.items = items
         self.records = [ItemRecord(*each) for each in zip(items.labels, items.values, strict=True)]
+        self.keys = item_keys(map(items.variables, range(len(self.records))))
         self.tables: dict[str, dict[int, list[pd.DataFrame]]] = {id: {} for id in loop.shape.ends}
         self.warnings: list[str] = []
         self.closing: list[asyncio.Task[None]] = []
@@ -60,6 +70,8 @@ class Round:
         self._cause: BaseException | None = None
         self._replaced: dict[tuple[str, ...], str] = {}
         self._shared_writers: set[str] = set()
+        self._repeats = Repeats.of(self, ctx, loop)
+        self._reused_count = 0
 
     async def run(self, msg: Message) -> None:
         """Run the items that are waiting. One that fails does not stop the others.
@@ -73,14 +85,15 @@ class Round:
             steps, self.items, loop.variable, self._ctx.time(), at_once=node.at_once
         )
         body = self._with_bucket(await loop.body())
-        lane_count = min(node.at_once, self._counts["waiting"])
-        places = [PLACES[node.run_in](loop, body, number + 1) for number in range(lane_count)]
-        waiting = (at for at, record in enumerate(self.records) if record.state == "waiting")
         inherited = {
             key: value
             for key, value in msg.items()
             if key not in _NOT_INHERITED and (key == RUN_IDS or not key.startswith("_"))
         }
+        await self._take_earlier_results(body, inherited)
+        lane_count = min(node.at_once, self._counts["waiting"])
+        places = [PLACES[node.run_in](loop, body, number + 1) for number in range(lane_count)]
+        waiting = (at for at, record in enumerate(self.records) if record.state == "waiting")
         loop.keep(self.records)
         self._show()
         ticks = self._ctx.every(_STATUS_S, self._show)
@@ -100,6 +113,21 @@ class Round:
             self._progress.total = 0
         await asyncio.shield(asyncio.gather(*self.closing))
 
+    async def _take_earlier_results(self, body: Body, inherited: Message) -> None:
+        if (repeats := self._repeats) is None:
+            if self._node.reuse:
+                text = "All items run, because only a batch in a job or a notebook can reuse them."
+                self._ctx.log(text, level="warn")
+            return
+        standing = await asyncio.to_thread(repeats.find, body, inherited, reuses=self._node.reuse)
+        await asyncio.to_thread(repeats.keep_all, repeats.restore(standing))
+        self._reused_count = sum(
+            x.state == "done" and x.worker == EARLIER_RUN for x in self.records
+        )
+        if self._reused_count or self._node.reuse:
+            total, waiting = counted(len(self.records), "item"), self._counts["waiting"]
+            self._ctx.log(f"Reused {self._reused_count:,} of {total}; {waiting:,} to run.")
+
     def _with_bucket(self, body: Body) -> Body:
         """Give a *read table* without settings of its own the access to the loop's bucket."""
         if not self.items.are_files or "://" not in self._node.path:
@@ -118,6 +146,8 @@ class Round:
             self._set_state(self.records[at], "running")
             outcome = await place.run(self._task(at, inherited))
             self.finish(at, outcome, place.worker)
+            if self._repeats is not None:
+                await asyncio.to_thread(self._repeats.keep, at, outcome)
 
     def _task(self, at: int, inherited: Message) -> Task:
         items, outer = self.items, self._loop.batch
@@ -130,6 +160,8 @@ class Round:
             len(self.records),
             self._shared_writers,
             self._replaced if self._node.run_in == "thread" else {},
+            self.keys[at],
+            is_chosen=self._repeats is not None and at in self._repeats.chosen,
         )
         texts = [name for name, value in parameters.items() if isinstance(value, str | list | dict)]
         if outer is not None:
@@ -191,6 +223,7 @@ class Round:
         self._progress.text = ", ".join(others)
         text = counted(total, "item")
         text = text if counts["done"] == total else f"{counts['done']:,} of {text}"
+        text += f", {self._reused_count:,} reused" if self._reused_count else ""
         states = [record.state for record in self.records[:DRAWN_ITEMS]]
         details = {"items": ItemStates(total=total, counts=dict(counts), states=states)}
         if counts["waiting"] or counts["running"]:

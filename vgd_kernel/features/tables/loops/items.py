@@ -19,10 +19,11 @@ from vgd_kernel.features.tables.formats.sources import local_files, remote_files
 from vgd_kernel.features.tables.steps.table import Table
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import Message
+from vgd_kernel.system.files import file_stamp
 from vgd_kernel.system.paths import relative_path
+from vgd_kernel.toolkit.runtime.items import MAX_ITEMS
 from vgd_kernel.toolkit.runtime.path_templates import IN_PATH
 
-MAX_ITEMS = 100_000
 _LABEL_CHARS = 100
 
 
@@ -33,6 +34,7 @@ class Items:
     Attributes:
         names: Those of the values, which a loop without items has too.
         message: Returns the properties that an item's message gets, by its position.
+        own_input: Returns what an item has besides its values: its rows, or its file's version.
     """
 
     names: Sequence[str]
@@ -40,6 +42,7 @@ class Items:
     labels: Sequence[str]
     message: Callable[[int], Message]
     are_files: bool = False
+    own_input: Callable[[int], Any] = lambda at: None
 
     def variables(self, at: int) -> dict[str, Any]:
         """Return an item's values as JSON values. Dates and decimals become text."""
@@ -77,7 +80,11 @@ def of_table(frame: pd.DataFrame, by: Sequence[str]) -> Items:
     _check_count(numbers.nunique())
     groups = sorted(numbers.groupby(numbers.to_numpy()).indices.values(), key=lambda rows: rows[0])
     rows = _rows(frame[keys].take([int(group[0]) for group in groups]))
-    return Items(keys, rows, [*map(_label, rows)], lambda at: {"payload": frame.iloc[groups[at]]})
+
+    def group(at: int) -> pd.DataFrame:
+        return frame.iloc[groups[at]]
+
+    return Items(keys, rows, [*map(_label, rows)], lambda at: {"payload": group(at)}, False, group)
 
 
 def of_files(name: str, location: str, options: Options) -> Items:
@@ -88,20 +95,23 @@ def of_files(name: str, location: str, options: Options) -> Items:
         location: The same as an absolute path or a URL.
     """
     if "://" in location:
-        files = remote_files(location, options)
+        listing = remote_files(location, options)
+        files, versions = list(listing), list(listing.values())
     else:
-        files = [str(path) for path in local_files(location, options.guard)]
+        files = [str(path) for path in local_files(location, options.guard, MAX_ITEMS)]
+        versions = [str(file_stamp(Path(file))) for file in files]
         if name != location:
             root = (
                 Path(location).parents[len(Path(name).parts) - 1] if Path(name).parts else location
             )
             files = [Path(relative_path(file, root)).as_posix() for file in files]
+    _check_count(len(files))
     rows = [{"file": file, "stem": _stem(file)} for file in files]
 
     def message(at: int) -> Message:
         return {"payload": dict(rows[at]), "filename": files[at]}
 
-    return Items(["file", "stem"], rows, files, message, are_files=True)
+    return Items(["file", "stem"], rows, files, message, True, versions.__getitem__)
 
 
 def _check_count(count: int) -> None:

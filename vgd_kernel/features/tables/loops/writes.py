@@ -29,7 +29,7 @@ def check_writes(
     shared_writers = set()
     for id, step in steps.items():
         for path, part in step.written_targets():
-            files = list(_targets(items, path, part, partial(variable, id), now_s))
+            files = list(expanded_targets(items, path, part, partial(variable, id), now_s))
             is_shared = len({file for file, _ in files}) < len(files)
             if is_shared and isinstance(step, WriteTable):
                 if step.partition_by and not step.key_columns:
@@ -54,7 +54,7 @@ def check_writes(
     return shared_writers
 
 
-def _targets(
+def expanded_targets(
     items: Items, path: str, part: str, variable: Callable[[str], Any], now_s: float
 ) -> Iterator[tuple[str, str]]:
     """Yield the file and the sheet or table of each item."""

@@ -102,6 +102,12 @@ class ForEach(TableFileNode):
     at_once: int = Field(default=1, ge=1, le=256, alias="atOnce", title="Items at once")
     run_in: Literal["thread", "process"] = Field(default="thread", alias="runIn", title="Run in")
 
+    reuse: bool = Field(
+        default=False,
+        title="Reuse the results of unchanged items",
+        description="An item runs only if its values, files or steps differ from the last run.",
+    )
+
     @field_validator("values")
     @classmethod
     def _check_values(cls, text: str) -> str:
@@ -153,7 +159,7 @@ class ForEach(TableFileNode):
         locate, guard = locator(ctx), guard_of(ctx.service)
         name = name_to_read(self.path.strip(), ctx.env, ctx.time(), locate)
         if "://" not in name:
-            await note_read(ctx, name, partial(local_files, locate(name), guard))
+            await note_read(ctx, name, partial(local_files, locate(name), guard, items.MAX_ITEMS))
         options = Options(storage=self.storage(), guard=guard)
         if recorder := recorder_of(ctx):  # a new file makes a job's results stale
             await asyncio.to_thread(recorder.read, locate(name), ctx.time(), template=self.path)
