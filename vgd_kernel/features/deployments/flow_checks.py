@@ -4,7 +4,6 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from vgd_kernel.features.deployments.partitions import check_replicas, cut
 from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.document.wiring import calls_by_name
 from vgd_kernel.model.errors import NodeConfigError, Problem
@@ -21,6 +20,10 @@ _TYPE_KEY = re.compile(r"(?:^|[a-z])t$|[tT]ype$")
 
 def check(view: View) -> Iterator[Problem]:
     """Yield a problem for each node that behaves differently once the flow is partitioned."""
+    if not any(entry.get("vgd") for entry in view.document):  # without a placement, it stays whole
+        return
+    from vgd_kernel.features.deployments.partitions import check_replicas, cut
+
     try:
         parts = cut(view.document.by_id().values(), Placement()).partitions
     except NodeConfigError as error:

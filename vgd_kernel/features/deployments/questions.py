@@ -2,19 +2,20 @@
 
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.state.acknowledgements import PENDING, RECEIPTS
 from vgd_kernel.engine.state.contexts import messages_in, questions_in
 from vgd_kernel.engine.state.snapshot import HELD
-from vgd_kernel.features.deployments.canary import SHIFT
-from vgd_kernel.features.deployments.probe import Probe
 from vgd_kernel.model.document.expand import LISTENERS
 from vgd_kernel.model.message import Message
 from vgd_kernel.services.inspection import Inspection
 from vgd_kernel.toolkit.security.redaction import redact
+
+if TYPE_CHECKING:  # every run attaches these queries, but only a deployment asks them
+    from vgd_kernel.features.deployments.probe import Probe
 
 SLOW_MS = tuple(step * 10**power for power in range(5) for step in (1, 1.5, 2, 2.5, 3, 4, 5, 6, 8))
 """Times above which messages are counted as slow; a limit between two counts as the higher one."""
@@ -86,6 +87,8 @@ def attach(inspection: Inspection) -> None:
 
     def sample(ends: Sequence[str] = (), crossed: Sequence[str] = ()) -> dict[str, int]:
         """Time messages for a while; return the samples since the last call."""
+        from vgd_kernel.features.deployments.probe import Probe
+
         nonlocal probe
         if probe is None or probe.run is not run():
             probe = Probe(run())
@@ -98,6 +101,8 @@ def attach(inspection: Inspection) -> None:
             crossed: IDs of nodes whose messages were counted in another partition.
             memory: Also estimate the memory, which takes time in large flows.
         """
+        from vgd_kernel.features.deployments.canary import SHIFT
+
         running = run()
         metered = running.meter.read(_BOUNDS_S, since_deploy=True)
         counts = _counts(running, metered["nodes"], frozenset(crossed))
@@ -128,6 +133,8 @@ def _of_type(run: Run, type: str) -> list[str]:
 
 
 def _counts(run: Run, rows: Mapping[str, Any], crossed: Collection[str]) -> dict[str, float]:
+    from vgd_kernel.features.deployments.canary import SHIFT
+
     plans = {id: plan for id in rows if (plan := run.plan_of(id)) is not None}
     wired = {id for plan in plans.values() for wires in plan.wires for id in wires}
     counts: Counter[str] = Counter(messages=0)

@@ -27,7 +27,6 @@ from typing import Any, Protocol
 from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import Message
-from vgd_kernel.toolkit.llm.schema_validator import Validator
 
 DURABLE_PREFIX = "lasting:"
 """Keys of ``ctx.state`` with this prefix survive edits and redeployments, until the node goes."""
@@ -109,6 +108,8 @@ class Question:
             FlowError: The answer is not one of the choices, is not JSON data, or is too long.
         """
         if self.schema is not None and (isinstance(answer, dict) or not self.choices):
+            from vgd_kernel.toolkit.llm.schema_validator import Validator
+
             if mismatch := Validator(self.schema).mismatch(answer):
                 raise FlowError(f"Invalid answer {answer!r:.80}: {mismatch}")
         elif self.choices:
