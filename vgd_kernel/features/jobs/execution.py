@@ -372,7 +372,7 @@ class Execution:
         earlier = None
         if run.attempt == 1 and (run.resumes or run.cause == COMPLETION):
             earlier = await asyncio.to_thread(self._store[RunTable].get, resumes or fills[0])
-        continued = earlier and self._launcher.root / earlier.folder
+        continued = self._launcher.root / earlier.folder if earlier else None
         begin = self._store[WatermarkTable].begin_attempt
         await asyncio.to_thread(begin, job, folder, overrides, continued)
         facts = await self._launcher.call(job, run, resumes, fills)

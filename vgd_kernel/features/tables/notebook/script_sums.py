@@ -82,9 +82,8 @@ class SumChecks:
         self, step: TableStep, join: Join, inputs: list[_Marked], result: Table, lines: list[str]
     ) -> list[str]:
         """Return the lines of a step such as a join, between those that mark its rows."""
-        frames, absent = [each.table.frame for each in inputs], ()
-        if isinstance(step, JoinTables):
-            absent = _MAY_BE_ABSENT.get(step.how, ())
+        frames = [each.table.frame for each in inputs]
+        absent = _MAY_BE_ABSENT.get(step.how, ()) if isinstance(step, JoinTables) else ()
         is_self_join = len({each.table.name for each in inputs}) < len(inputs)
         if is_self_join or not (absent or any(each.gaps for each in inputs)):
             return lines
