@@ -10,7 +10,7 @@ import asyncio
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import field, replace
-from typing import Any, Self
+from typing import Any, Protocol, Self
 
 from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.engine.execution import diagnosis
@@ -64,6 +64,13 @@ class Body:
     shared: Mapping[str, list[list[Message]]]
 
 
+class ItemObserver(Protocol):
+    """Observes the nodes of a lane, from before an item until its end."""
+
+    def finish(self, *, has_failed: bool) -> Any:
+        """Stop observing, and return the `Outcome.data`."""
+
+
 @dataclass(frozen=True, slots=True)
 class Task:
     """One item to run; see `Batch` for the parameters."""
@@ -72,6 +79,7 @@ class Task:
     msg: Message
     parameters: Mapping[str, Any]
     free_text: Collection[str]
+    observe: Callable[[Run], ItemObserver] | None = None
 
 
 @dataclass(slots=True)
@@ -86,6 +94,7 @@ class Outcome:
         notebooks: The executed copy of each notebook step, by ID.
         replaced: The files that it has replaced, if it ran in another process.
         accesses: See `Item`.
+        data: The result of the task's observer.
     """
 
     results: dict[str, list[Message]] = field(default_factory=dict)
@@ -96,6 +105,7 @@ class Outcome:
     duration_s: float = 0.0
     replaced: Sequence[tuple[str, ...]] = ()
     accesses: Sequence[Any] = ()
+    data: Any = None
 
 
 class Lane:
@@ -136,10 +146,13 @@ class Lane:
         outcome = self._outcome = Outcome({end: [] for end in self._body.ends})
         batch = Batch(task.msg, task.item, None, lambda *_: None, task.parameters, task.free_text)
         self._label, began_s = task.item.label, time.perf_counter()
+        observer = task.observe(self.engine) if task.observe else None
         try:
             outcome.exception = await self.engine.run_batch(self._body.start, batch)
         finally:
             self._label = ""
+            if observer is not None:
+                outcome.data = observer.finish(has_failed=outcome.exception is not None)
         outcome.duration_s = time.perf_counter() - began_s
         outcome.notebooks = {id: str(copy) for id, copy in self._memory.copies.items()}
         self._memory.copies.clear()

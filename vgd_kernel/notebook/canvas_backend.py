@@ -359,6 +359,8 @@ class CanvasBackend:
     def _cell(self, node: str, ref: str) -> str:
         """Return the code of a cell that puts a retained value into a new variable."""
         inspection, names = self.flow.inspection, getattr(notebook_shell(), "user_ns", {})
+        if inspection.shown.item_data(node) is not None:
+            raise FlowError("This is the data of one item. Use the result of collect in a cell.")
         message = inspection.data.find(node, ref)
         data = inspection.shown.node_data(node)
         assert data is not None, "the message was found in it"

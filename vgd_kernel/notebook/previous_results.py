@@ -46,6 +46,9 @@ class PreviousResults:
     def get(self, node: str) -> PreviousResult | None:
         return self._results.get(node)
 
+    def clear(self) -> None:
+        self._results.clear()
+
     def keep_stale(self) -> None:
         """Keep the results of the stale nodes, before the next run replaces them. Thread-safe."""
         if not self._is_due:  # an edit consists of many changes

@@ -175,6 +175,8 @@ class StepTables:
             raise FlowError("This step is disabled.")
         document = without_pins(flow) if why_pins_are_ignored(flow) else flow
         plan = compile_flow(document, registry, {})
+        if node in plan.loops or (node in plan.nodes and plan.nodes[node].loop):
+            raise FlowError("A loop runs only when you ask for it.")
         earlier = self._flow._outputs.earlier_results()
         steps = plan_upstream_steps(document, plan, node, "output", earlier)
         errors = {each.node: each for each in plan.problems if each.severity == "error"}

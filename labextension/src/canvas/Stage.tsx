@@ -19,6 +19,7 @@ import { PendingWire } from './link/PendingWire.js';
 import { PresenceLayer } from './presence/PresenceLayer.js';
 import { openMenu } from './menu/openMenu.js';
 import { NODE_FIELDS_MIME, NODE_TYPE_MIME, SPLICING_MIME } from './palette/PaletteItem.js';
+import { renderSlot, SLOTS } from './slots.js';
 import { useStable } from './stable.js';
 import { useNearby } from './stage/virtualize.js';
 import { Background } from './stage/Background.js';
@@ -208,6 +209,7 @@ export function Stage({
         elevateEdgesOnSelect={false} // the grips at the ends of a raised wire would cover ports
       >
         <Background />
+        {renderSlot(SLOTS.stageLayers, { graph })}
         <PresenceLayer graph={graph} />
         {far || covered ? (
           <Overview graph={graph} sight={sight} covered={covered} />

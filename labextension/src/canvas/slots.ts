@@ -8,6 +8,7 @@ import type { TableColumn } from '../model/nodeData.js';
 import type { Scope } from './commands/command.js';
 import type { Draft, FormPart, PartProps } from './form/form.js';
 import type { MenuSection } from './commands/menus.js';
+import type { Graph } from './graph.js';
 import { INITIAL_FIELDS } from './initialFields.js';
 import type { EditorState } from './state.js';
 
@@ -92,6 +93,10 @@ export interface Slots {
   readonly tools: ComponentType[];
   /** Below the toolbar. */
   readonly bars: ComponentType[];
+  /** On the stage, in the coordinates of the flow. */
+  readonly stageLayers: ComponentType<{ readonly graph: Graph }>[];
+  /** Links to the copy of a notebook that a node has executed for an item of a loop. */
+  readonly executedCopies: ComponentType<{ readonly node: string; readonly path: string }>[];
   /** Covering the stage. */
   readonly overlays: ComponentType<{ readonly dark: boolean }>[];
   /** Over the stage, above the notices. */
@@ -131,6 +136,8 @@ export const SLOTS: Slots = {
   afterSave: [],
   tools: [],
   bars: [],
+  stageLayers: [],
+  executedCopies: [],
   overlays: [],
   banners: [],
   paletteFooters: [],

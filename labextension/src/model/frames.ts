@@ -3,6 +3,14 @@
 import { parseDebugger, type DebuggerState } from './debugger.js';
 import { isObject, textOf } from './entry.js';
 
+/** The progress of a loop. */
+export interface ItemStates {
+  readonly total: number;
+  readonly counts: Readonly<Record<string, number>>;
+  /** Those of its first items. */
+  readonly states: readonly string[];
+}
+
 export interface NodeStatus {
   readonly fill: string;
   readonly shape: string;
@@ -11,6 +19,7 @@ export interface NodeStatus {
   readonly durationS?: number;
   /** A part of the text that stands out, such as a join's count of rows without a match. */
   readonly highlight?: string;
+  readonly items?: ItemStates;
 }
 
 export interface NodeLive {
@@ -366,7 +375,8 @@ function parseStatus(data: unknown): NodeStatus | null {
     shape: textOf(data['shape']),
     text: textOf(data['text']),
     ...(typeof data['duration_s'] === 'number' && { durationS: data['duration_s'] }),
-    ...(typeof data['highlight'] === 'string' && { highlight: data['highlight'] })
+    ...(typeof data['highlight'] === 'string' && { highlight: data['highlight'] }),
+    ...(isObject(data['items']) && { items: data['items'] as unknown as ItemStates })
   };
   return status.fill || status.shape || status.text ? status : null;
 }

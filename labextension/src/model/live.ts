@@ -103,6 +103,8 @@ export interface Place {
 export interface LiveStore {
   /** Subscribes to a topic, or to all changes if there is none. */
   subscribe(listener: () => void, topic?: Topic): () => void;
+  /** Makes the data panel request its data again. */
+  dataChanged(): void;
   node(id: string): NodeLive;
   metrics(id: string): NodeMetrics | undefined;
   problemsOf(id: string): readonly ProblemNote[];
@@ -347,6 +349,10 @@ export class Live implements LiveStore {
     this.recorded = state;
     this.notify('recording');
   };
+
+  dataChanged(): void {
+    this.notify('');
+  }
 
   setRowPath = (path: RowPath | null): void => {
     this.shownRowPath = path;

@@ -61,6 +61,7 @@ class SharedRunState:
         mapped_calls: The pending calls of ``map()``, by message ID.
         persister: Persists the run's state; None if it is not persisted.
         items: The `ItemRecord` objects of each loop's latest round, by the ID of its start.
+        retains_items: A data panel may show what the steps of a loop send for an item.
     """
 
     def __init__(self) -> None:
@@ -77,6 +78,7 @@ class SharedRunState:
         self.mapped_calls: dict[str, MappedCall] = {}
         self.persister: Persister | None = None
         self.items: dict[str, Sequence[Any]] = {}
+        self.retains_items = False
         self._followers: dict[str, list[Follower]] = {}
         self._working: dict[str, set[asyncio.Task[Any]]] = {}
         self._canceled: set[asyncio.Task[Any]] = set()

@@ -243,6 +243,10 @@ class Retention:
             self._expanded, self._containers = self._run.expanded, self._run.containers
             self._nodes.forget_wires()
 
+    @property
+    def is_recording(self) -> bool:
+        return self._recorder is not None
+
     def is_of_last_run(self, node: str) -> bool:
         return node in self._nodes and not self._nodes[node].is_earlier
 

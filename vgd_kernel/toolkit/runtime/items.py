@@ -80,6 +80,7 @@ class ItemRecord:
         rows: Those that it has sent to *collect*; None without one.
         step: The ID of the step that has failed, if it is known.
         notebooks: The executed copy of each notebook step, by ID.
+        data: Its `ItemData`, if that was retained for the data panel.
     """
 
     label: str
@@ -91,6 +92,7 @@ class ItemRecord:
     error: str = ""
     step: str = ""
     notebooks: Mapping[str, str] = field(default_factory=dict)
+    data: Any = field(default=None, repr=False)
 
     def row(self) -> dict[str, Any]:
         """Return its row of ``run.items()``. A value keeps its name, and the fact gets a prefix."""

@@ -93,8 +93,9 @@ def _line(loop: str, item: KeptItem) -> bytes:
     except MessageError, ValueError, RecursionError:  # it has a secret, or no exact form
         results = "null"
     values = to_jsonable(dict(item.record.values))
-    record = replace(item.record, label=redact(item.record.label), values=values)
+    record = replace(item.record, label=redact(item.record.label), values=values, data=None)
     facts = asdict(replace(item, record=record, results=None)) | {"loop": loop}
+    del facts["record"]["data"]  # only a canvas has it
     # The line break comes first, because a killed process may have left half a line.
     return f"\n{json.dumps(facts)}\t{results}".encode()
 

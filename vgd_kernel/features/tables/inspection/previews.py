@@ -5,13 +5,14 @@ server.
 """
 
 import asyncio
+import json
 import logging
 import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from itertools import islice
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.engine.planning.compile import NodePlan, Plan, compile_flow, flow_policy
@@ -37,7 +38,14 @@ from vgd_kernel.features.tables.inspection.upstream import (
     is_table,
     senders_of,
 )
-from vgd_kernel.features.tables.preview import Arrival, FieldError, NeedsRunError, Preview, Previews
+from vgd_kernel.features.tables.preview import (
+    Arrival,
+    FieldError,
+    NeedsRunError,
+    Preview,
+    Previews,
+    Term,
+)
 from vgd_kernel.features.tables.refusal import RefusalError
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument, strings_in
@@ -51,6 +59,9 @@ from vgd_kernel.toolkit.runtime.service_lookup import service_finder
 from vgd_kernel.toolkit.security.confinement import Sandboxes
 from vgd_kernel.toolkit.values.row_numbers import jumps_in
 from vgd_kernel.toolkit.values.serialize import to_jsonable
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.tables.loops.items import Items
 
 logger = logging.getLogger(__name__)
 
@@ -72,6 +83,7 @@ class _Inputs:
     arrivals: list[Arrival]
     is_cut: bool
     needs_run: bool
+    items: dict[str, Items]
     summaries: dict[int, tuple[Any, dict[str, Any]]] = field(default_factory=dict)
 
     def summary(self, table: Any) -> dict[str, Any]:
@@ -265,8 +277,12 @@ class TablePreviews:
             inputs = self._inputs
             if inputs is None or not visit or inputs.key != key or inputs.needs_run:
                 arrivals = upstream.form_arrivals(node)
-                inputs = self._inputs = _Inputs(key, arrivals, upstream.is_cut, upstream.needs_run)
-            upstream.needs_run = inputs.needs_run
+                inputs = self._inputs = _Inputs(
+                    key, arrivals, upstream.is_cut, upstream.needs_run, upstream.items
+                )
+            upstream.needs_run, upstream.items = inputs.needs_run, inputs.items
+            if (items := inputs.items.get(node.loop)) and answer["terms"]:
+                answer["terms"] += _value_terms(items)
             tables = _inputs_by_name(node, inputs)
             answer["inputs"] = summaries = _input_summaries(node, inputs, tables)
             first = next(iter(tables.values()), None)
@@ -282,6 +298,8 @@ class TablePreviews:
                 preview = upstream.preview(node, inputs.arrivals)
             except NeedsRunError as error:
                 preview = Preview(notes=[str(error)])
+            if items := inputs.items.get(node.loop):
+                preview = replace(preview, notes=[_first_item_note(items), *preview.notes])
             answer["usedColumns"] = used_columns(node.config, first, preview.table)
             return answer | _preview_response(preview, inputs, node, self._tables)
         except UnapprovedAddressError as error:
@@ -442,6 +460,17 @@ def _table_files(root: Path) -> Iterator[str]:
                 folders.append(folder / item.name)
             elif name.endswith(SUFFIXES) and not name.endswith((".flow.json", ".canvas.json")):
                 yield (folder / item.name).as_posix()
+
+
+def _first_item_note(items: Items) -> str:
+    names = ", ".join(f"${{{name}}}" for name in items.names)
+    return f"Previewing item 1 of {len(items.labels):,}: {items.labels[0]}. Its values are {names}."
+
+
+def _value_terms(items: Items) -> list[dict[str, Any]]:
+    """Return the completions for the values of a loop's items."""
+    calls = (f"env({json.dumps(name, ensure_ascii=False)})" for name in items.names)
+    return [asdict(Term(call, help="A value of the loop's item.")) for call in calls]
 
 
 def _terms(node: Node | None) -> list[dict[str, Any]]:

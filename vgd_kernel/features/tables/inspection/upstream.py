@@ -7,13 +7,15 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine import Run
+from vgd_kernel.engine.planning.batch_parameters import with_parameters
 from vgd_kernel.engine.planning.compile import NodePlan, Plan
 from vgd_kernel.features.tables.charts.group_key import group_key
 from vgd_kernel.features.tables.files.file_node import TableFileNode, name_to_read
 from vgd_kernel.features.tables.inspection.function_previews import sandboxed_call
+from vgd_kernel.features.tables.nodes.for_each import ForEach
 from vgd_kernel.features.tables.nodes.pipe import Pipe
 from vgd_kernel.features.tables.nodes.plot import Plot
 from vgd_kernel.features.tables.nodes.read_api import ReadApi
@@ -39,13 +41,18 @@ from vgd_kernel.services.pins import read_pin
 from vgd_kernel.services.variables import Snapshots
 from vgd_kernel.toolkit.net.http import HttpAnswer, HttpCall
 from vgd_kernel.toolkit.python.libraries import need_libraries
+from vgd_kernel.toolkit.runtime.items import Item
 from vgd_kernel.toolkit.runtime.notebook_variables import Variables
 from vgd_kernel.toolkit.runtime.path_templates import expand_path
+from vgd_kernel.toolkit.runtime.platform_context import Batch
 from vgd_kernel.toolkit.security.confinement import Policy, Sandboxes
 from vgd_kernel.toolkit.security.confinement_rules import check_allowed
 from vgd_kernel.toolkit.security.redaction import redact
 from vgd_kernel.toolkit.values.deferred import is_deferred
 from vgd_kernel.toolkit.values.row_numbers import jumps_in
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.tables.loops.items import Items
 
 MAX_STEPS = 200
 """Longest chain of steps that is previewed; Python's stack has room for some 300."""
@@ -164,6 +171,7 @@ class Upstream:
         sandboxes: Returns the service in which the user's functions are previewed.
         send: Sends an HTTP request.
         readings: The settings and the preview of each reader that was passed.
+        items: The items of each loop that was passed, by the ID of its start.
     """
 
     plan: Plan
@@ -177,6 +185,7 @@ class Upstream:
     sandboxes: Callable[[], Sandboxes] | None = None
     send: Callable[[HttpCall], Awaitable[HttpAnswer]] | None = None
     readings: list[tuple[ReadTable, Preview]] = field(default_factory=list)
+    items: dict[str, Items] = field(default_factory=dict)
     _results: dict[str, tuple[Mapping[str, Any], Sequence[Any]]] = field(default_factory=dict)
     _lines: dict[str, Sequence[int]] = field(default_factory=dict)
 
@@ -257,12 +266,31 @@ class Upstream:
         return arrivals
 
     def preview(self, node: NodePlan, arrivals: Sequence[Arrival]) -> Preview:
-        """Return a node's preview for its input messages.
+        """Return a node's preview for its input messages; in a loop, with the first item's values.
 
         Raises:
             FlowError: The node fails, or the policy forbids it.
         """
-        config = node.config
+        if not node.loop:
+            return self._preview(node, arrivals)
+        if node.loop not in self.items:  # a step without a preview is between them
+            if not isinstance((start := self.plan.nodes[node.loop]).config, ForEach):
+                raise FlowError(f"The upstream step “{start.label}” is invalid.")
+            self._result(start, ())
+        if not (items := self.items[node.loop]).values:
+            raise FlowError("The loop has no items, so there is nothing to preview.")
+        item = Item(items.labels[0], items.values[0], items.variables(0), "", 1, (), {})
+        values = items.parameters(0)
+        texts = [name for name, value in values.items() if isinstance(value, str | list | dict)]
+        batch = Batch({}, item, None, lambda *_: None, values, texts)
+        plan = with_parameters(self.plan, [node.id], batch)
+        plan = replace(plan, environment=plan.environment.with_parameters(values))
+        return replace(self, plan=plan)._preview(plan.nodes[node.id], arrivals, item)
+
+    def _preview(
+        self, node: NodePlan, arrivals: Sequence[Arrival], item: Item | None = None
+    ) -> Preview:
+        config, file = node.config, ""
         assert config is not None, "only nodes with a preview are asked"
         need_libraries(config.spec, node.id)
         check_allowed(config, self.policy)
@@ -270,7 +298,7 @@ class Upstream:
             text = str(node.entry.get(name, "")).strip() if hint.get("widget") == "file" else ""
             is_read = not hint.get("writes")
             if text and isinstance(config, TableFileNode):
-                text = self._expanded(node, text, is_read=is_read)
+                text = file = self._expanded(node, text, is_read=is_read)
                 config = config.model_copy(update={name: text})
             if is_read and _ADDRESS.search(text) and text not in self.addresses:
                 raise UnapprovedAddressError(text)
@@ -287,7 +315,12 @@ class Upstream:
         with numbered_by(*jumps):
             if isinstance(config, Pipe) and self.sandboxes:
                 call = sandboxed_call(config, node, self.plan, self.policy, self.sandboxes)
-                preview = config.preview(arrivals, call)
+                # a package's subclass may override it with the released signature
+                preview = config.preview(arrivals, call, *([item] if item else []))
+            elif isinstance(config, ForEach):
+                msg = dict(arrivals[0].msg) if arrivals else {}
+                self.items[node.id] = config.list_items(msg, file, config.path)
+                preview = config.preview(arrivals, self.items[node.id])
             elif isinstance(config, ReadApi) and config.url:
                 if (address := redact(config.url)) not in self.addresses:
                     raise UnapprovedAddressError(address)
@@ -359,8 +392,8 @@ class Upstream:
         ]
 
     def _retained_inputs(self, id: str) -> list[tuple[Message, bool]]:
-        """Return the input of a step that must not run just to record it, because that is paid."""
-        if not _is_in_table_mode(self.plan.nodes[id]):
+        """Return the input of a step that is paid or in a loop, so that no tap has recorded it."""
+        if not (_is_in_table_mode(self.plan.nodes[id]) or self.plan.nodes[id].loop):
             return []
         sent = (self.last.sent_by(node.id, port) for node, port in senders_of(self.plan.nodes, id))
         return [(msg, False) for msg in sent if msg is not None]
@@ -383,7 +416,10 @@ class Upstream:
             if isinstance(node.config, ReadTable):
                 self.readings.append((node.config, preview))
             ports = preview.ports or [preview.figure if preview.table is None else preview.table]
-            self._results[node.id] = (arrivals[0].msg if arrivals else {}), ports
+            msg = arrivals[0].msg if arrivals else {}
+            if (items := self.items.get(node.id)) and items.values:
+                msg = items.message(0)
+            self._results[node.id] = msg, ports
         return self._results[node.id]
 
 

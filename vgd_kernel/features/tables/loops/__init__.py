@@ -21,6 +21,7 @@ an `Outcome`. All three can be pickled.
 
 **The canvas** gets ``items`` in the status of *for each*: ``total``, ``counts`` by state, and
 ``states``, the states of the first 200. The node answers the query ``items`` with their records,
-which stay in `SharedRunState.items` after the run. `Plan.loops` has the nodes of each body. An
-item's inner tables pass only through `Lane.engine`, and are not retained.
+which stay in `SharedRunState.items` after the run. `Plan.loops` has the nodes of each body.
+`item_data` records the inner tables of the first and the failed items, and `ShownData` gives the
+data panel those of the chosen one.
 """

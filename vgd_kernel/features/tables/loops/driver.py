@@ -6,9 +6,11 @@ import asyncio
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine.loops import Body, Outcome, RunningLoop, Task
+from vgd_kernel.features.tables.loops.item_data import FIRST_ITEMS, MAX_BYTES, ItemRecorder
 from vgd_kernel.features.tables.loops.items import Items
 from vgd_kernel.features.tables.loops.places import PLACES, Place
 from vgd_kernel.features.tables.loops.repeats import Repeats
@@ -72,6 +74,7 @@ class Round:
         self._shared_writers: set[str] = set()
         self._repeats = Repeats.of(self, ctx, loop)
         self._reused_count = 0
+        self._started_count = self._data_bytes = 0
 
     async def run(self, msg: Message) -> None:
         """Run the items that are waiting. One that fails does not stop the others.
@@ -167,7 +170,15 @@ class Round:
         if outer is not None:
             parameters, texts = {**outer.parameters, **parameters}, [*outer.free_text, *texts]
         msg = {**clone(inherited), **items.message(at), "_msgid": self._ctx.new_id()}
-        return Task(item, msg, parameters, texts)
+        return Task(item, msg, parameters, texts, self._next_recorder())
+
+    def _next_recorder(self) -> partial[ItemRecorder] | None:
+        """Return the observer of an item that starts, unless its data could not be shown."""
+        self._started_count += 1
+        if not self._loop.run.shared_state.retains_items or self._data_bytes >= MAX_BYTES:
+            return None
+        has_room = self._started_count <= FIRST_ITEMS and self._data_bytes < MAX_BYTES // 2
+        return partial(ItemRecorder, keeps_success=has_room or self._started_count == 1)
 
     def finish(self, at: int, outcome: Outcome, worker: str) -> None:
         """Record an item's outcome, and keep its results."""
@@ -182,6 +193,9 @@ class Round:
             tables, error = {}, f"Its result cannot be collected. {failure}"
         record.worker, record.duration_s = worker, outcome.duration_s
         record.step, record.notebooks = outcome.step, outcome.notebooks
+        if outcome.data and (worker != EARLIER_RUN or self._data_bytes < MAX_BYTES // 2):
+            record.data = outcome.data
+            self._data_bytes += outcome.data.size_bytes
         self._set_state(record, "failed" if error else "done")
         if error:
             record.error, self._cause = redact(error), self._cause or outcome.exception

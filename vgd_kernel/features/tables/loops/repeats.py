@@ -96,6 +96,7 @@ class Repeats:
         for at, item in standing.items():
             record, results = item.record, dict(item.results or {})
             outcome = Outcome(results, record.error, record.step, None, dict(record.notebooks))
+            outcome.data = record.data
             self._round.finish(at, outcome, EARLIER_RUN)
             outdated += record.state == "done" and at in self._outdated
             for access in parse_accesses(item.accesses.encode()) if recorder else ():

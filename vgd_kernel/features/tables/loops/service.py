@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine.loops import RunningLoop
@@ -47,7 +47,7 @@ class LoopService:
 
         def describe(start: int = 0, count: int = 200) -> list[Any]:
             records = latest[0].records[start : start + count] if latest else []
-            return [to_jsonable(asdict(record)) for record in records]
+            return [to_jsonable(asdict(replace(record, data=None))) for record in records]
 
         async def close() -> None:
             await asyncio.gather(*(task for round in latest for task in round.closing))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, ClassVar, Literal
@@ -14,18 +14,20 @@ from pydantic import Field, field_validator
 from vgd_kernel.features.tables.files.file_node import TableFileNode, locator, name_to_read
 from vgd_kernel.features.tables.formats.options import Options
 from vgd_kernel.features.tables.model import Loops
+from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.features.tables.steps.frames import table_payload, to_frame
 from vgd_kernel.features.tables.steps.step import ColumnNames, plain_table
-from vgd_kernel.features.tables.steps.table import TABLE_COLOR
+from vgd_kernel.features.tables.steps.table import TABLE_COLOR, counted
 from vgd_kernel.model import Context, Message, NodeSpec, Phrase, Receive, code_field, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.toolkit.runtime.append_log import recorder_of
 from vgd_kernel.toolkit.runtime.folders import Input, inputs_named
+from vgd_kernel.toolkit.runtime.items import MAX_ITEMS
 from vgd_kernel.toolkit.runtime.path_templates import is_template
 from vgd_kernel.toolkit.runtime.read_files import note_read
-from vgd_kernel.toolkit.security.guard import guard_of
+from vgd_kernel.toolkit.security.guard import NO_GUARD, Guard, guard_of
 
 if TYPE_CHECKING:
     from vgd_kernel.features.tables.loops.items import Items
@@ -145,25 +147,42 @@ class ForEach(TableFileNode):
             FlowError: There are too many, or no file matches.
         """
         from vgd_kernel.features.tables.formats.sources import local_files
+
+        if not (self.reads_files and self.path.strip()):
+            return await asyncio.to_thread(self.list_items, msg)
+        locate, guard = locator(ctx), guard_of(ctx.service)
+        name = name_to_read(self.path.strip(), ctx.env, ctx.time(), locate)
+        if "://" not in name:
+            await note_read(ctx, name, partial(local_files, locate(name), guard, MAX_ITEMS))
+        if recorder := recorder_of(ctx):  # a new file makes a job's results stale
+            await asyncio.to_thread(recorder.read, locate(name), ctx.time(), template=self.path)
+        return await asyncio.to_thread(self.list_items, msg, name, locate(name), guard)
+
+    def list_items(
+        self, msg: Message, name: str = "", location: str = "", guard: Guard = NO_GUARD
+    ) -> Items:
+        """List the items without a run; see `loops.items.of_files` for the other arguments."""
         from vgd_kernel.features.tables.loops import items  # imports pandas
 
         if self.over == "table":
             if "payload" not in msg:
                 raise FlowError("No table has arrived. Wire one to it, or give it values or files.")
-            frame = plain_table(to_frame(table_payload(msg)))
-            return await asyncio.to_thread(items.of_table, frame, self.by)
+            return items.of_table(plain_table(to_frame(table_payload(msg))), self.by)
         if not (self.path if self.reads_files else self.values).strip():
             raise FlowError(f"The loop has no {self.over}. Enter them in its form.")
         if self.over == "values":
-            return await asyncio.to_thread(items.of_values, json.loads(self.values))
-        locate, guard = locator(ctx), guard_of(ctx.service)
-        name = name_to_read(self.path.strip(), ctx.env, ctx.time(), locate)
-        if "://" not in name:
-            await note_read(ctx, name, partial(local_files, locate(name), guard, items.MAX_ITEMS))
-        options = Options(storage=self.storage(), guard=guard)
-        if recorder := recorder_of(ctx):  # a new file makes a job's results stale
-            await asyncio.to_thread(recorder.read, locate(name), ctx.time(), template=self.path)
-        return await asyncio.to_thread(items.of_files, name, locate(name), options)
+            return items.of_values(json.loads(self.values))
+        return items.of_files(name, location, Options(storage=self.storage(), guard=guard))
+
+    def preview(self, arrivals: Sequence[Arrival], items: Items | None = None) -> Preview:
+        """Return a row with the values of each item. The next step gets the first one's input."""
+        import pandas as pd
+
+        if items is None:
+            items = self.list_items(dict(arrivals[0].msg) if arrivals else {}, self.path, self.path)
+        table = pd.DataFrame(list(items.values), columns=list(items.names))
+        first = items.message(0)["payload"] if items.values else None
+        return Preview(table=table, ports=[first], rows_text=counted(len(table), "item"))
 
     def start(self, ctx: Context) -> Receive:
         return ctx.service(Loops).handler(ctx, self)  # type: ignore[type-abstract]  # by protocol

@@ -3,7 +3,7 @@
 import ast
 import asyncio
 import json
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, ClassVar, Self
 
 from pydantic import Field, ValidationInfo, field_validator
@@ -26,7 +26,7 @@ from vgd_kernel.model.node import FiresOn, hidden_field
 from vgd_kernel.nodes.function._python_node import PythonCodeNode
 from vgd_kernel.nodes.function._python_work import bound_to_loop
 from vgd_kernel.toolkit.python.table_functions import TableCall, first_parameter, handle_of
-from vgd_kernel.toolkit.runtime.items import item_of
+from vgd_kernel.toolkit.runtime.items import Item, item_of
 from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.security.confinement import sandbox_field
 
@@ -187,7 +187,9 @@ class Pipe(PythonCodeNode):
         count = len(messages) - len(self.named_tables)
         return messages[:count], dict(zip(self.named_tables, messages[count:], strict=True))
 
-    def preview(self, arrivals: Sequence[Arrival], call: TableCall | None = None) -> Preview:
+    def preview(
+        self, arrivals: Sequence[Arrival], call: TableCall | None = None, item: Item | None = None
+    ) -> Preview:
         """Return the result for the first inputs; ``call`` runs the function in a sandbox.
 
         Raises:
@@ -200,6 +202,7 @@ class Pipe(PythonCodeNode):
             raise FieldError(_MISSING_TABLE, field="tables")
         messages = [by_input[input] for input in self._inputs([*by_input])]
         messages = [] if self.is_source() else messages or [{}]
+        call = self._with_values(call, lambda: item)
         return Preview(table=asyncio.run(apply_function(call, *self._as_arguments(messages))))
 
     def copies_table(self) -> bool:
@@ -210,17 +213,16 @@ class Pipe(PythonCodeNode):
             _check_function(self.code)
         with field(ctx, "arguments"):
             arguments = self.keyword_arguments()
-        call = self._call_with_values(ctx, arguments)
+        call = self._with_values(self._table_call(ctx, "thread", arguments), lambda: item_of(ctx))
         if self.is_source():
             return _source_handler(ctx, call)
         if self.combines_inputs():
             return self._group_handler(ctx, call)
         return FunctionSteps().handler(ctx, call)
 
-    def _call_with_values(self, ctx: Context, arguments: dict[str, Any]) -> TableCall:
+    def _with_values(self, call: TableCall, current_item: Callable[[], Item | None]) -> TableCall:
         """Return a call that also passes the values of a loop's item that the function declares."""
-        taken = {*arguments, *self.named_tables}
-        call = self._table_call(ctx, "thread", arguments)
+        taken = {*self.keyword_arguments(), *self.named_tables}
         handle = handle_of(ast.parse(self.code))
         assert handle is not None, "the code was checked"
         positional = [each.arg for each in handle.args.args]
@@ -228,7 +230,7 @@ class Pipe(PythonCodeNode):
         declared = {*positional, *(each.arg for each in handle.args.kwonlyargs)} - taken
 
         async def call_for_item(*tables: Any, **named_tables: Any) -> Any:
-            item = item_of(ctx)
+            item = current_item()
             values = {x: item.values[x] for x in declared if x in item.values} if item else {}
             if not values.keys().isdisjoint(positional[: len(tables)]):
                 # A value is never a table, so the tables go to the other required parameters.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import cache
 from typing import TYPE_CHECKING
 
@@ -20,11 +21,12 @@ if TYPE_CHECKING:
 
 
 def attach(backend: CanvasBackend) -> None:
-    """Add the ``table.*`` questions of forms, and those of `RowQuestions`."""
+    """Add the ``table.*`` questions of forms, those of `RowQuestions` and those about loops."""
     flow = backend.flow
 
     def sent_by(node: str, port: int) -> Message | None:
-        data = engine_loop().call(flow.inspection.retention.node_data, node)
+        shown, retention = flow.inspection.shown, flow.inspection.retention
+        data = engine_loop().call(lambda: shown.item_data(node, 0) or retention.node_data(node))
         try:
             return None if data is None else own_copy(output_of(data, node, port, None))
         except FlowError:  # it has sent nothing, or too much to retain
@@ -51,8 +53,14 @@ def attach(backend: CanvasBackend) -> None:
 
         return FlowRowQuestions(flow.inspection, backend.previous).questions()
 
-    def deferred(name: str) -> Ask:
-        return lambda **args: row_questions().answer(name, args)
+    def loop_questions() -> Questions:
+        from vgd_kernel.features.tables.notebook.item_questions import item_questions  # for loops
+
+        return item_questions(backend)
+
+    def deferred(name: str, questions: Callable[[], Questions] = row_questions) -> Ask:
+        return lambda **args: questions().answer(name, args)
 
     names = ("data.counts", "data.refusal", "data.trace", "data.view", "data.warned")
     backend.questions.add({name: deferred(name) for name in names})
+    backend.questions.add({x: deferred(x, loop_questions) for x in ("loop.item", "loop.repeat")})

@@ -190,6 +190,7 @@ class FlowRowQuestions(RowQuestions):
         self._shown = inspection.shown
         self._previous = previous
         inspection.on_prepare(lambda run: self._discard())
+        inspection.shown.on_choice.append(self._discard)
 
     def questions(self) -> Questions:
         questions = super().questions()

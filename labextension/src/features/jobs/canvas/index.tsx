@@ -6,7 +6,7 @@ import type { CanvasFeature } from '../../../canvas/features.js';
 import { afterForms } from '../../../canvas/form/openForms.js';
 import { parseCopies } from '../../deployments/model/api.js';
 import { isBatch } from '../model/batch.js';
-import { NotebookLinks, OPEN_COMMANDS } from './notebookLinks.js';
+import { ItemCopyLink, NotebookLinks, OPEN_COMMANDS } from './notebookLinks.js';
 import { NotebookParameters } from './NotebookParameters.js';
 import { ScheduleDialog } from './ScheduleDialog.js';
 import { TakeOverDialog } from './TakeOverDialog.js';
@@ -54,7 +54,7 @@ function showsBatch({ snapshot, palette }: Scope): boolean {
 
 export default {
   controls: { list: NotebookParameters },
-  slots: { nodeFooters: [NotebookLinks] },
+  slots: { nodeFooters: [NotebookLinks], executedCopies: [ItemCopyLink] },
   commands: [
     { before: 'stop', items: [SCHEDULE] },
     { before: 'peek', items: OPEN_COMMANDS }

@@ -3,7 +3,7 @@
 import type { JSX } from 'react';
 import type { EditorCommand, Scope } from '../../../canvas/commands/command.js';
 import { useServices, useLive, useSnapshot } from '../../../canvas/context.js';
-import { textOf, type Entry } from '../../../model/entry.js';
+import { textOf, type Entry, type JsonObject } from '../../../model/entry.js';
 import type { NodeStatus } from '../../../model/frames.js';
 import { builtinType, type Palette } from '../../../model/palette.js';
 import { reasonOf } from '../../../model/reason.js';
@@ -17,13 +17,20 @@ function isNotebook(palette: Palette, entry: Entry | undefined): entry is Entry 
   return entry !== undefined && builtinType(palette, entry.type) === 'notebook';
 }
 
-async function open({ host, live }: Scope, entry: Entry, linked: Linked): Promise<void> {
+function open(scope: Scope, entry: Entry, linked: Linked): Promise<void> {
+  return linked === 'copy'
+    ? openAnswer(scope, 'notebook.copy', { node: entry.id })
+    : openAnswer(scope, 'notebook.path', { notebook: textOf(entry['notebook']) });
+}
+
+/** Opens the file whose path is the answer to a question. */
+async function openAnswer(
+  { host, live }: Scope,
+  question: string,
+  args: JsonObject
+): Promise<void> {
   try {
-    const path = textOf(
-      linked === 'copy'
-        ? await host.ask('notebook.copy', { node: entry.id })
-        : await host.ask('notebook.path', { notebook: textOf(entry['notebook']) })
-    );
+    const path = textOf(await host.ask(question, args));
     const event = new CustomEvent(OPENING, { detail: { path }, bubbles: true, cancelable: true });
     // an absolute path is outside the server's folder
     const isAbsolute = /^(\/|[a-z]:)/iu.test(path);
@@ -69,6 +76,21 @@ function Links({ id, hasEnded }: { id: string; hasEnded: boolean }): JSX.Element
       {entry['notebook'] ? link('notebook', 'Open') : null}
       {hasEnded ? link('copy', 'Executed copy') : null}
     </div>
+  );
+}
+
+export function ItemCopyLink(props: { readonly node: string; readonly path: string }): JSX.Element {
+  const { scope } = useServices();
+  return (
+    <button
+      type="button"
+      className="vgd-button"
+      title={props.path}
+      data-testid={`item-copy-${props.node}`}
+      onClick={() => void openAnswer(scope(), 'notebook.path', { notebook: props.path })}
+    >
+      Executed copy
+    </button>
   );
 }
 

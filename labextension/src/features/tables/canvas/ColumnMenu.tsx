@@ -8,6 +8,7 @@ import type { ColumnToolProps } from '../../../canvas/slots.js';
 import { useAnswer } from '../../../canvas/watch/requests.js';
 import { fieldsOf } from '../../../model/entry.js';
 import { columnChoices, type OtherTable } from '../model/columnSteps.js';
+import { isInLoop } from '../model/loops.js';
 import type { Counted } from '../model/tables.js';
 import { completeStep } from './completeStep.js';
 import { tableCandidates, tableLabel } from './SecondTable.js';
@@ -43,7 +44,10 @@ export function ColumnMenu(props: ColumnToolProps): JSX.Element | null {
         sections={scope => {
           const tables = otherTables(scope, origin.node);
           const sections = columnChoices(column, columns, { values, selected, tables });
-          const steps = sections.map(choices =>
+          // a loop cannot contain another
+          const hidden = isInLoop(origin.node, scope.snapshot.byId, scope.palette) ? 'loop' : '';
+          const offered = sections.map(choices => choices.filter(({ id }) => id !== hidden));
+          const steps = offered.map(choices =>
             stepCommands('column', choices, origin, (step, add) => {
               void completeStep(now(), step, origin).then(whole => {
                 add(now(), whole);

@@ -17,6 +17,7 @@ import { OPEN_PAGE } from './commands.js';
 import type { TableExtras } from './extras.js';
 import { FilterInput } from './FilterInput.js';
 import { initialFields } from './initialFields.js';
+import { LoopFrames, LoopItems } from './loops/slots.js';
 import { PlotInput } from './PlotInput.js';
 import { PreviewPane } from './PreviewPane.js';
 import { RemedyPane } from './RemedyPane.js';
@@ -96,6 +97,8 @@ const feature: CanvasFeature = {
   controls: { table: TableInput },
   viewers: [{ appliesTo: entries => watchedTab(entries) !== undefined, View: WatchedPanel }],
   slots: {
+    stageLayers: [LoopFrames],
+    bars: [LoopItems],
     nodeFooters: [StepMarks],
     columnTools: [ColumnMenu],
     valueActions: [valueActions],

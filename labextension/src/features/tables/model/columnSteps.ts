@@ -114,9 +114,11 @@ function tableChoices(kept: readonly TableColumn[], tables: readonly OtherTable[
     { ...join, label: 'Other table…', focus: 'right' }
   ];
   const write = [{ label: '', type: 'write table', fields: {}, search: 'xlsx' }];
+  const loop = [{ label: '', type: 'for each', fields: { by: namesOf(kept) } }];
   return [
     { id: 'unpivot', label: 'Unpivot other columns…', icon: 'grid', steps: unpivot },
     { id: 'join', label: 'Join with', icon: 'merge', steps: joins },
+    { id: 'loop', label: labelFor('For each', kept), icon: 'refresh', branches: true, steps: loop },
     { id: 'write', label: 'Write table to Excel', icon: 'export', branches: true, steps: write }
   ];
 }
