@@ -35,7 +35,8 @@ def folder(tmp_path, monkeypatch):
 def refunds(type="python", *, asks=True, **fields):
     """A slow step, a question and a write. A message to ``open`` lets a thread's step end."""
     flow = Flow()
-    flow.add("python", id="open", code=OPEN)
+    # a sandbox refuses the file, so its step does not wait for one
+    flow.add("python", id="open", code="pass" if "sandbox" in fields else OPEN)
     if "sandbox" in fields:
         flow.add("sandbox", id=fields["sandbox"])
     graph = flow.add("inject", id="in") >> flow.add("langgraph", id="graph", durability="step")
