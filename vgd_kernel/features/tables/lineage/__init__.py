@@ -11,6 +11,7 @@ because a file may change before anyone asks.
 
 - `tracing`: the questions, for any tables with links. `run_lineage`: for those of a run.
 - `sent_tables`: the tables before a node, from retained messages.
+- `loops`: the path through *collect*, into the retained tables of an item.
 - `frames`: their rows. `links`: relates the rows of one step to its inputs'.
 - `unmatched`: the rows of a join without a partner. `source_rows`: the result of a trace.
 """

@@ -1,6 +1,8 @@
 """`RunLineage`: the dropped, unmatched and source rows of a node in a run."""
 
+from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
+from dataclasses import replace
 from pathlib import PurePath
 from typing import Any
 
@@ -11,8 +13,9 @@ from vgd_kernel.features.tables.formulas.parser import parse
 from vgd_kernel.features.tables.formulas.windows import uses_other_rows
 from vgd_kernel.features.tables.lineage.frames import Frames, file_read
 from vgd_kernel.features.tables.lineage.links import Link, Positions, links_of
+from vgd_kernel.features.tables.lineage.loops import LoopPaths, Loops
 from vgd_kernel.features.tables.lineage.sent_tables import SentTable, sent_table, traceable_step
-from vgd_kernel.features.tables.lineage.source_rows import Trace
+from vgd_kernel.features.tables.lineage.source_rows import SourceRows, Trace
 from vgd_kernel.features.tables.lineage.tracing import (
     UNMATCHED_VIEWS,
     InputRows,
@@ -51,12 +54,18 @@ class RunLineage(Lineage[SentTable]):
     """The lineage of one table of a run, which caches what it computes. Create it on its loop."""
 
     def __init__(
-        self, source: DataSource, node: str, port: int = 0, number: int | None = None
+        self,
+        source: DataSource,
+        node: str,
+        port: int = 0,
+        number: int | None = None,
+        loops: Loops | None = None,
     ) -> None:
         """Choose a message of an output by its ``number``; by default the last one."""
         self.table = sent_table(source, node, port, number)
         self._frames = Frames()
         self._links: dict[SentTable, list[Link]] = {}
+        self._loops = LoopPaths(source, self.table, loops or {}, self._frames)
 
     @property
     def notes(self) -> list[str]:
@@ -95,7 +104,9 @@ class RunLineage(Lineage[SentTable]):
     def origin(self, table: SentTable) -> tuple[Output, Jumps] | None:
         if table.message is None:
             return None
-        output = Output(table.node, table.port, table.message.number)
+        # No message has the number 0; the node may show another item than the traced one.
+        number = 0 if table in self._loops.inner else table.message.number
+        output = Output(table.node, table.port, number)
         return output, jumps_of(table.node, table.message.msg)
 
     def _input_frames(self, table: SentTable) -> list[pd.DataFrame]:
@@ -110,8 +121,29 @@ class RunLineage(Lineage[SentTable]):
     def trace(self, position: int | Iterable[int]) -> Trace:
         if self.table.message is None:
             raise FlowError(f'Node "{self.table.label}" has sent no table.')
-        self._note_changed_files()
-        return super().trace(position)
+        position = list(position) if isinstance(position, Iterable) else position
+        self._loops.reset()
+        while True:
+            self._note_changed_files()
+            trace = super().trace(position)
+            path = upstream_first(self.table, self._followed_inputs)
+            if not self._loops.enter(path, trace.positions):
+                return self._with_items_merged(trace)
+
+    def _with_items_merged(self, trace: Trace) -> Trace:
+        """Give a node that is on the path for several items one source, and no positions."""
+        counts = Counter(table.node for table in self._loops.inner)
+        outside = {x.inputs[0].node for x in self._loops.links if x in self._loops.inner}
+        repeated = {node for node, count in counts.items() if count > 1} - outside
+        sources: dict[object, SourceRows] = {}
+        for each in trace.sources:
+            key = each.node if each.node in repeated else each.name
+            if first := sources.get(key):
+                sources[key] = replace(first, rows=pd.concat([first.rows, each.rows]))
+            else:
+                sources[key] = each
+        positions = {node: rows for node, rows in trace.positions.items() if node not in repeated}
+        return Trace(list(sources.values()), positions, trace.notes)
 
     def _row_count(self, table: SentTable) -> int:
         if table.step is not None:
@@ -139,6 +171,8 @@ class RunLineage(Lineage[SentTable]):
         return self._frames.inputs(table)
 
     def _follow(self, table: SentTable, positions: Positions) -> list[Positions]:
+        if links := self._loops.links.get(table):
+            return [link.follow(positions) for link in links]
         if table.step is None:  # it has passed the table on
             return [positions]
         rows = super()._follow(table, positions)

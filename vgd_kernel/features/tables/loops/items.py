@@ -76,15 +76,20 @@ def of_table(frame: pd.DataFrame, by: Sequence[str]) -> Items:
         rows = _rows(frame)
         labels = [f"row {at + 1} ({_label(row)})" for at, row in enumerate(rows)]
         return Items(list(frame.columns), rows, labels, lambda at: {"payload": frame.iloc[[at]]})
-    numbers = frame.groupby(keys, dropna=False, observed=True, sort=False).ngroup()
-    _check_count(numbers.nunique())
-    groups = sorted(numbers.groupby(numbers.to_numpy()).indices.values(), key=lambda rows: rows[0])
+    groups = group_positions(frame, keys)
     rows = _rows(frame[keys].take([int(group[0]) for group in groups]))
 
     def group(at: int) -> pd.DataFrame:
         return frame.iloc[groups[at]]
 
     return Items(keys, rows, [*map(_label, rows)], lambda at: {"payload": group(at)}, False, group)
+
+
+def group_positions(frame: pd.DataFrame, keys: Sequence[str]) -> list[Any]:
+    """Return the positions of each group's rows, in the order of their first rows."""
+    numbers = frame.groupby(list(keys), dropna=False, observed=True, sort=False).ngroup()
+    _check_count(numbers.nunique())
+    return sorted(numbers.groupby(numbers.to_numpy()).indices.values(), key=lambda rows: rows[0])
 
 
 def of_files(name: str, location: str, options: Options) -> Items:

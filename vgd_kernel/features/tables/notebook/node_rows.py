@@ -49,7 +49,8 @@ def _lineage(node: NodeRef, *, may_have_failed: bool = False) -> RunLineage:
         if not has_table and not (may_have_failed and data.errors):
             name = node_values.name_in_errors(document, node.id)
             node_values.output_of(data, name, node.port, None)  # raises the error with the cause
-    return engine_loop().call(RunLineage, retention, node.id, node.port)
+    loops = node.flow.inspection.shown.items
+    return engine_loop().call(RunLineage, retention, node.id, node.port, None, loops)
 
 
 def _private(frame: pd.DataFrame) -> pd.DataFrame:

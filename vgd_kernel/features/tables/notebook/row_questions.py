@@ -220,7 +220,7 @@ class FlowRowQuestions(RowQuestions):
         return self._answer(await asyncio.to_thread(warned_view, self._lineage(node), warning))
 
     def _lineage(self, node: str, port: int = 0, number: int | None = None) -> RunLineage:
-        return RunLineage(self._shown, node, port, number)
+        return RunLineage(self._shown, node, port, number, self._shown.items)
 
     def _left_out_kinds(self, node: str) -> Sequence[str]:
         return views_of(self._shown.node_data(node))
