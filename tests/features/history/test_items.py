@@ -38,6 +38,8 @@ async def test_a_job_runs_only_the_items_that_are_needed(jobs, jp_root_dir, shar
         check(job.repeat_items([0]), "succeeded", [0], [1, 2, 1])
         write(d=4)
         check(job.run(), "succeeded", [3], [1, 2, 1, 4])
+        logs = [file.read_text() for file in jp_root_dir.glob("runs/*/log.txt")]
+        assert any("Reused 3 of 4 items; 1 to run." in log for log in logs)
         assert (jp_root_dir / "all.csv").read_text().count("in-") == 8
         assert main(["history", "items", "a"]) == 0
         assert capsys.readouterr().out.count("earlier run") == 3
@@ -53,8 +55,8 @@ def handle(df, stem):
     flow = Flow("a")
     days = flow.for_each_file("in-*.csv", reuse=True).read_table().add_column(km=col("km") / 1)
     logged = days.write_table("log.csv", append=True)
-    stored = logged.sql(file="out.db", table="trips", if_exists="append")
-    stored.pipe(gate).collect().write_table("all.csv")
+    logged.sql(file="out.db", table="trips", if_exists="append")
+    logged.pipe(gate).collect().write_table("all.csv")
     await jobs.add("a.flow.json", flow.entries())
     with shared:
         await asyncio.to_thread(use)

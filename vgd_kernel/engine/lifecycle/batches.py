@@ -135,7 +135,7 @@ class BatchRunner:
             for id in steps.first:
                 self._inject(id, {"_msgid": batch.msg["_msgid"]})
             components.nodes[source].ports[0].send(batch.msg)
-            while await self._is_busy(steps.all, has_failed=bool(errors)):
+            while await self._is_busy(steps.all, batch, has_failed=bool(errors)):
                 finished = sum(node.sent != sent for node, sent in sent_before.items())
                 batch.on_progress(finished, len(steps.all))
                 has_progressed.clear()
@@ -145,6 +145,12 @@ class BatchRunner:
             del components.activity.watchers[has_progressed.set]
         if errors:
             return errors[0]
+        questions = components.shared_state.open_questions()
+        if question := next((x for x in questions if x.node in steps.all), None):
+            return FlowError(  # only an item gets here, whose run nobody sees
+                f'The step "{plan.nodes[question.node].label}" asks {question.text!r:.200}, which '
+                "nobody can answer inside a loop. Move it out of the loop."
+            )
         if components.plan is not plan or self._deployer.lock.locked():
             return FlowError("The flow was changed before its steps had finished.")
         waiting = [text for id, text in diagnosis.waiting(components).items() if id in steps.all]
@@ -159,7 +165,7 @@ class BatchRunner:
                 return id
         return ""
 
-    async def _is_busy(self, ids: frozenset[str], *, has_failed: bool) -> bool:
+    async def _is_busy(self, ids: frozenset[str], batch: Batch, *, has_failed: bool) -> bool:
         components, hosts = self._components, self._starter.hosts
         if not ids.isdisjoint(hosts.islands.hosted):
             while not await hosts.is_host_idle():
@@ -168,7 +174,7 @@ class BatchRunner:
             nodes = (components.nodes.get(id) for id in ids)
             return bool(components.queue.pending) or any(map(components.activity.has_task, nodes))
         is_asking = any(each.node in ids for each in components.shared_state.open_questions())
-        return is_asking or is_working(components, ids)
+        return (is_asking and not isinstance(batch.subject, Item)) or is_working(components, ids)
 
 
 def _all_steps(plan: Plan, source: str) -> BatchSteps:

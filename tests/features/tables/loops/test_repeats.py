@@ -134,3 +134,30 @@ def test_a_loop_takes_more_files_than_read_table(monkeypatch):
     assert len(Flow().for_each_file("in-*.csv").read_table().collect().output()) == 3
     with pytest.raises(RunFailedError, match="3 files match; the limit is 2"):
         Flow().read_table("in-*.csv").flow.run(wait=True)
+
+
+@pytest.mark.integration
+def test_only_the_failed_request_of_read_api_is_sent_again():
+    import threading
+    from functools import partial
+    from http.server import HTTPServer, SimpleHTTPRequestHandler
+
+    paths = []
+
+    class Files(SimpleHTTPRequestHandler):
+        def log_request(self, *_):
+            paths.append(self.path)
+
+    Path("a.json").write_text('[{"km": 1}, {"km": 2}]')
+    with HTTPServer(("127.0.0.1", 0), partial(Files, directory=Path.cwd())) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            url = f"http://127.0.0.1:{server.server_port}/${{city}}.json"
+            end = Flow().for_each(city=["a", "b"]).read_api(url).collect(max_failed=1)
+            run = end.flow.run(wait=True)
+            Path("b.json").write_text('[{"km": 3}]')
+            table = run.repeat_items(1).output(end)
+        finally:
+            server.shutdown()
+    assert table.to_numpy().tolist() == [["a", 1], ["a", 2], ["b", 3]]
+    assert paths == ["/a.json", "/b.json", "/b.json"]

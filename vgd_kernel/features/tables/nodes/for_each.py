@@ -90,6 +90,7 @@ class ForEach(TableFileNode):
         best_for=("loop", "foreach"),
         browse={"path": Browse("any")},
     )
+    reports_load: ClassVar[bool] = True  # a job's log says how many items were reused
     is_repeatable: ClassVar[bool] = True  # the steps of its loop have their own effects
 
     over: Literal["table", "values", "files"] = Field(default="table", title="Items")
