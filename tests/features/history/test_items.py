@@ -43,7 +43,7 @@ async def test_a_job_runs_only_the_items_that_are_needed(jobs, jp_root_dir, shar
         assert (jp_root_dir / "all.csv").read_text().count("in-") == 8
         assert main(["history", "items", "a"]) == 0
         assert capsys.readouterr().out.count("earlier run") == 3
-        assert main(["history", "repeat", "a", "--items", "4"]) == 1
+        assert main(["history", "repeat", "a", "--items", "4"]) == 2
         assert "There is no item 4" in capsys.readouterr().err
 
     gate = """
