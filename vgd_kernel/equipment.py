@@ -7,6 +7,7 @@ feature are imported when a node first asks for one.
 import asyncio
 import threading
 from collections.abc import Mapping
+from contextlib import closing
 from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path
@@ -16,13 +17,14 @@ from vgd_kernel.engine.execution.sandbox_guard import SandboxSite
 from vgd_kernel.engine.folder import outside
 from vgd_kernel.feature import PRODUCT, feature_of, features, parts_of
 from vgd_kernel.model.catalog.community import NodeRedRuntime
+from vgd_kernel.model.errors import PlatformError, ServerError
 from vgd_kernel.model.services import (
     FlowLimits,
     HeavyWork,
     JavaScriptFactory,
     Workplaces,
 )
-from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
+from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks, scheduler_of
 from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.services.heavy.pool import Pool
 from vgd_kernel.services.heavy.workplace import OwnPlaces
@@ -32,6 +34,7 @@ from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.port_holders import PortHolders
 from vgd_kernel.services.run_record import DATASETS_VARIABLE
 from vgd_kernel.settings import (
+    TASK_VARIABLE,
     Settings,
     identity_folder,
     palette_folder,
@@ -69,13 +72,19 @@ def deployment_services() -> Mapping[type, Any]:
 def make_services(settings: Settings) -> Mapping[type, Any]:
     client = settings.cluster.client_identity or identity_folder(settings)
     named = settings.cluster.tasks
-    tasks = ClusterTasks(lambda: named or settings.cluster.scheduler, client, own=bool(named))
+    tasks = ClusterTasks(
+        lambda: named or settings.cluster.scheduler,
+        client,
+        own=bool(named),
+        ask_server=_scheduler_of_server,
+    )
+    is_in_task = TASK_VARIABLE in whole_environment()
     optional = _FeatureServices(settings)
     services: dict[type, Any] = {
         OptionalServices: optional,
         Tracing: _tracing(settings, optional),
         NodeRedRuntime: optional.get(NodeRedRuntime),
-        HeavyWork: Heavy(Pool(settings.flows.heavy_workers), tasks),
+        HeavyWork: Heavy(Pool(settings.flows.heavy_workers), tasks, is_in_task=is_in_task),
         Workplaces: OwnPlaces(),
         Sandboxes: LazyProxy(partial(_sandboxes, settings)),
         SandboxSite: sandbox_site(settings),
@@ -88,6 +97,19 @@ def make_services(settings: Settings) -> Mapping[type, Any]:
     for part in parts_of(PRODUCT, "run_services"):
         services |= part.services(settings)
     return ServiceMap(services)
+
+
+def _scheduler_of_server() -> str:
+    """Start the cluster of this process's server, and return its address; empty without one."""
+    from vgd_kernel.services.client import Client  # flows work without httpx
+
+    try:
+        with closing(Client.connect(whole_environment(), near=Path.cwd())) as server:
+            return scheduler_of(server.cluster)
+    except ServerError as error:
+        if error.is_absent:
+            return ""
+        raise PlatformError(f"The server's Dask cluster cannot be reached. {error}") from None
 
 
 def with_dataset_log(options: RunOptions) -> RunOptions:

@@ -37,6 +37,7 @@ from vgd_kernel.toolkit.security.confinement import listed
 
 FILE = "vgd.toml"
 SERVER_FOLDER_VARIABLE = "VGD_SERVER_FOLDER"
+TASK_VARIABLE = "VGD_DASK_TASK"
 SUPPLIED_SECRET_PREFIX = "VGD_SECRET_VALUE_"  # noqa: S105 - the start of a variable's name
 
 PROCESS_VARIABLES = {
@@ -62,6 +63,7 @@ PROCESS_VARIABLES = {
     "VGD_RECORD_PANDAS": "Turns on the recording of a notebook's pandas steps. Set by the job.",
     "VGD_DUE_PARAMETER": "Name of the parameter that receives the due time. Set by the job.",
     "VGD_RUN_SINCE": "Start time of a job's run, as a Unix timestamp. Set by the job.",
+    TASK_VARIABLE: "Present in a job or item on a Dask worker, whose steps then stay there.",
     "VGD_DEVICE_NAME": "Name of the device, for a flow on a device group. Set by the deployment.",
 }
 """Variables that are not settings, but give a process its server, secrets, job or device."""

@@ -151,6 +151,12 @@ def test_a_late_load_makes_one_mart_stale_until_it_is_refreshed(guide: Guide) ->
     assert results["steps"] == [[name, "2026-03-02", "succeeded"] for name in jobs]
 
 
+def test_a_sweep_finds_its_best_value_and_workers_score_a_folder(guide: Guide) -> None:
+    results = run(guide, "2_data/7_for_each")
+    assert (results["best_depth"], results["days"], results["written"]) == (4, 4, 4)
+    assert set(results["workers"]) <= {"local-1", "local-2"}
+
+
 def test_a_failed_job_is_retried_and_sends_its_report(guide: Guide) -> None:
     results = run(guide, "2_data/2_jobs")
     assert results["failure"] == ["failed", "revenue", "$3.20"]

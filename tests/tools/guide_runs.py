@@ -38,6 +38,7 @@ PARAMETERS: dict[str, dict[str, Any]] = {
     "2_data/4_api_load": {},
     "2_data/5_pipelines": {"weeks": 20},
     "2_data/6_stale": {},
+    "2_data/7_for_each": {"depths": [1, 4], "days": 4},
     "3_automation/1_routing": {"years": [1952, 2007]},
     "3_automation/2_deploy": {"districts": 50},
     "3_automation/3_rollouts": {},
@@ -69,6 +70,7 @@ SERVED = (
     "2_data/4_api_load",
     "2_data/5_pipelines",
     "2_data/6_stale",
+    "2_data/7_for_each",
     "3_automation/2_deploy",
     "3_automation/3_rollouts",
     "3_automation/4_modbus",
@@ -174,7 +176,7 @@ class Guide:
         if name == "3_automation/4_modbus":
             own["VGD_HTTP_PORT"] = str(free_port())  # of the worker that it starts
             parameters |= {"port": free_port()}
-        if name == "4_ai/6_plant":
+        if name in ("2_data/7_for_each", "4_ai/6_plant"):
             own["VGD_STATE_DIR"] = self._state  # it registers a model for the server
         if name == "4_ai/1_labeling":
             parameters |= {"model_url": self._model.url}

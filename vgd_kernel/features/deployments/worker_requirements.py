@@ -47,7 +47,9 @@ def needed_modules(
 
 def _runs_on_dask(entry: Entry, registry: Registry) -> bool:
     field = getattr(registry.get(entry["type"]), "model_fields", {}).get("run_in")
-    return field is not None and not entry.get("d") and entry.get("run_in", field.default) == "dask"
+    if field is None or entry.get("d"):
+        return False
+    return bool(entry.get(field.alias or "run_in", field.default) == "dask")
 
 
 @cache

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -56,20 +55,3 @@ def start_service(
     return ModelService(
         registry, names, host=host, port=port, token=token, capacity=capacity, cluster=cluster
     )
-
-
-def scheduler_of(describe: Callable[[], dict[str, object]], limit_s: float = 60.0) -> str:
-    """Wait for the scheduler address of a server, whose cluster starts on demand.
-
-    Raises:
-        FlowError: The wait timed out.
-    """
-    until_s = time.monotonic() + limit_s
-    while not (cluster := describe())["scheduler"]:
-        if time.monotonic() > until_s:
-            raise FlowError(
-                "The server has no Dask cluster for the replicas "
-                f"({cluster['problem'] or 'it failed to start'}). Specify a scheduler."
-            )
-        time.sleep(0.2)
-    return str(cluster["scheduler"])

@@ -60,6 +60,33 @@ class ThreadReplica:
         self._thread.shutdown(wait=False, cancel_futures=True)
 
 
+class SharedReplica:
+    """A `ThreadReplica` that serves all lanes of a loop, until the last one closes it."""
+
+    _replica: Replica
+
+    def __init__(self) -> None:
+        self.classes: tuple[str, ...] = ()
+        self._users = 0
+        self._loading = asyncio.Lock()
+
+    async def join(self, load: Callable[[], Awaitable[Replica]]) -> Replica:
+        async with self._loading:
+            if not self._users:
+                self._replica = await load()
+                self.classes = self._replica.classes
+            self._users += 1
+        return self
+
+    async def run(self, rows: Rows) -> Outputs:
+        return await self._replica.run(rows)
+
+    async def close(self) -> None:
+        self._users -= 1
+        if not self._users:
+            await self._replica.close()
+
+
 class SandboxReplica:
     """A model in a confined worker, which may read its file and nothing else of the registry."""
 

@@ -5,6 +5,7 @@ import threading
 from collections.abc import Mapping
 from functools import partial
 from typing import Any
+from weakref import WeakValueDictionary
 
 import msgspec
 
@@ -12,11 +13,17 @@ from vgd_kernel.features.serving.batching import Capacity
 from vgd_kernel.features.serving.model import Predicting, Where
 from vgd_kernel.features.serving.predictor import Catalog, Predictor
 from vgd_kernel.features.serving.registry import Registry
-from vgd_kernel.features.serving.replicas import Replica, SandboxReplica, ThreadReplica
+from vgd_kernel.features.serving.replicas import (
+    Replica,
+    SandboxReplica,
+    SharedReplica,
+    ThreadReplica,
+)
 from vgd_kernel.features.serving.shipping import Shipment, receive
 from vgd_kernel.features.serving.versions import Traffic, Version
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.toolkit.runtime.items import item_of
 from vgd_kernel.toolkit.security.confinement import Sandboxes, policy_of
 
 
@@ -26,6 +33,7 @@ class RegisteredModels:
     def __init__(self, registry: Registry) -> None:
         self._registry = registry
         self._receiving = threading.Lock()
+        self._of_loops: WeakValueDictionary[object, SharedReplica] = WeakValueDictionary()
 
     def names(self) -> list[str]:
         return self._registry.names()
@@ -39,7 +47,11 @@ class RegisteredModels:
             if where == "sandbox" or (policy.confined and version.recipe.is_code):
                 sandboxes = ctx.service(Sandboxes)  # type: ignore[type-abstract]  # a protocol
                 return await SandboxReplica.start(sandboxes, policy, self._registry, version)
-            return await ThreadReplica.start(self._registry, version)
+            load = partial(ThreadReplica.start, self._registry, version)
+            if (item := item_of(ctx)) is None:
+                return await load()
+            key = item.run_id, ctx.id, version.version
+            return await self._of_loops.setdefault(key, SharedReplica()).join(load)
 
         catalog = _Deployed(self._registry, shipped) if shipped else self._registry
         predictor = Predictor(model, catalog, start, Capacity(), partial(ctx.log, level="warn"))

@@ -125,6 +125,11 @@ class Traits:
         """Whether it limits what all nodes of the run may spend, which one process must count."""
         return False
 
+    @property
+    def is_idempotent(self) -> bool:
+        """Whether an item that was lost with its worker may run it again, although it writes."""
+        return False
+
     def written_targets(self) -> Iterable[tuple[str, str]]:
         """Return the path, and the sheet or table if any, of each thing that it may replace."""
         return ()

@@ -1,8 +1,8 @@
 """Runs node code as tasks on a Dask cluster.
 
 The cluster is `VGD_TASKS` if set. Otherwise a worker uses its own cluster, and other processes use
-the current client (`distributed.get_client`) or `VGD_SCHEDULER`. Dask workers need VisualGridDev
-installed.
+the current client (`distributed.get_client`), `VGD_SCHEDULER`, or else their server's cluster. Dask
+workers need VisualGridDev installed.
 
 If connections have roles (`vgd_kernel.services.security.dask_roles`), a worker's certificate cannot
 submit tasks. Its operator can give it a client identity too (`VGD_CLIENT_IDENTITY`), which lets its
@@ -57,11 +57,34 @@ class NoClusterError(PlatformError):
     """No cluster is configured."""
 
 
+def scheduler_of(describe: Callable[[], Mapping[str, object]], limit_s: float = 60.0) -> str:
+    """Wait for the scheduler address of a server, whose cluster starts on demand.
+
+    Raises:
+        PlatformError: The wait timed out.
+    """
+    until_s = time.monotonic() + limit_s
+    while not (cluster := describe())["scheduler"]:
+        if time.monotonic() > until_s:
+            raise PlatformError(
+                f"The server has no Dask cluster ({cluster['problem'] or 'it failed to start'}). "
+                "See its log, or set VGD_SCHEDULER."
+            )
+        time.sleep(0.2)
+    return str(cluster["scheduler"])
+
+
 class ClusterTasks:
     """Submits tasks to a Dask cluster; usable from any thread's event loop."""
 
     def __init__(
-        self, find: Callable[[], str], identity: Path, *, security: Any = None, own: bool = False
+        self,
+        find: Callable[[], str],
+        identity: Path,
+        *,
+        security: Any = None,
+        own: bool = False,
+        ask_server: Callable[[], str] = str,
     ) -> None:
         """Configure the connection, which opens on the first message.
 
@@ -70,11 +93,13 @@ class ClusterTasks:
             identity: The identity folder for clusters with TLS.
             security: A `distributed.Security` to use instead of ``identity``.
             own: Prefer the cluster from ``find`` to an existing client.
+            ask_server: Like ``find``, as the last resort. It may start the cluster, and block.
         """
         self._find = find
         self._identity = identity
         self._security = security
         self._own = own
+        self._ask_server = ask_server
         self._lock = threading.Lock()
         self._users = 0
         # one dedicated thread connects, so an unresponsive cluster blocks no other work
@@ -177,11 +202,13 @@ class ClusterTasks:
             try:
                 return distributed.get_client()
             except ValueError:
+                is_connected = self._client is not None and self._client.status == "running"
+                address = address or (self._address if is_connected else self._ask_server())
                 if not address:
                     raise NoClusterError(
-                        "This node is set to run on a Dask cluster, but none is available. Create "
-                        "a distributed.Client(ADDRESS) in this process, set VGD_SCHEDULER, deploy "
-                        "the flow, or run the node in a process."
+                        "This node is set to run on a Dask cluster, but none is available. Start "
+                        "`vgd serve` or JupyterLab, create a distributed.Client(ADDRESS) in this "
+                        "process, set VGD_SCHEDULER, or run the node on this machine."
                     ) from None
         if self._address != address or self._client.status not in ("running", "connecting"):
             if requested_s < self._failed_s:  # it has waited for an attempt already

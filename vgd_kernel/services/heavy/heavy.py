@@ -21,7 +21,9 @@ Call = Callable[[Any], Awaitable[Any]]
 class Heavy:
     """Implements `vgd_kernel.model.services.HeavyWork`."""
 
-    def __init__(self, pool: Pool, tasks: ClusterTasks) -> None:
+    def __init__(self, pool: Pool, tasks: ClusterTasks, *, is_in_task: bool = False) -> None:
+        """``is_in_task``: this process is part of a Dask task, so that ``dask`` means here."""
+        self.is_in_task = is_in_task
         self._pool = pool
         self._tasks = tasks
 
@@ -51,6 +53,8 @@ class Heavy:
 
     def _call(self, ctx: Context, run_in: RunIn, work: Work) -> Call:
         """Acquire the pool or cluster until the node stops, and return a call into it."""
+        if run_in == "dask" and self.is_in_task:
+            run_in = "process"
         place = self._tasks if run_in == "dask" else self._pool
         folder = current.folder  # a node starts in its folder
         call: Call

@@ -68,7 +68,7 @@ async def test_a_job_without_a_cluster_stays_on_its_machine_and_says_so(tmp_path
     expected, _, _ = await summed(tmp_path, Policy(confined=True, read=(FOLDER,)))
     monkeypatch.setenv("VGD_SERVER_FOLDER", str(tmp_path))
     results, log, _ = await summed(tmp_path, Policy())
-    assert "does not run on the cluster. A job only uses" in log
+    assert "does not run on the cluster. The job has no cluster" in log
     assert results == expected != []
 
 

@@ -132,6 +132,10 @@ class Notebook(Node):
     def input_files(self) -> Iterable[Input]:
         return inputs_named(self.notebook)
 
+    @property
+    def is_idempotent(self) -> bool:
+        return True  # as for other Python code, and for a job that was interrupted
+
     def written_targets(self) -> Iterable[tuple[str, str]]:
         return [(self.output, "")] if self.output else []
 

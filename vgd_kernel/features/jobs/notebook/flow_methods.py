@@ -47,6 +47,7 @@ class FlowJobs(BaseFlow):
         parameters: Mapping[str, Any] | None = None,
         name: str = "",
         timezone: str | tzinfo = "",
+        on: str | Mapping[str, str] | None = None,
         space: str = "",
         bring_packages: bool = False,
         replace: bool | None = None,
@@ -64,6 +65,7 @@ class FlowJobs(BaseFlow):
                 ``flow["tab"].configure(parameters=...)``. ``payload`` sets what inject nodes send.
             name: The job name. Defaults to the flow's name.
             timezone: The IANA time zone for a cron expression. Defaults to the local time zone.
+            on: Labels that the worker must have (``{"site": "plant-1"}`` or ``"site=plant-1"``).
             space: On a JupyterHub, the ``@GROUP`` space to run in. The file is copied there.
             bring_packages: Allow runs to install the Python packages that the flow declares.
             replace: By default, the job of the same name and file is updated. True also resets
@@ -78,13 +80,13 @@ class FlowJobs(BaseFlow):
         from vgd_kernel.cli.terminal import say
         from vgd_kernel.features.jobs.client import job_target
         from vgd_kernel.features.jobs.notebook.deferred_schedules import defer_schedule
-        from vgd_kernel.features.jobs.notebook.job import plan_of, scheduled
+        from vgd_kernel.features.jobs.notebook.job import placed, plan_of, scheduled
         from vgd_kernel.features.jobs.notebook.submission import Submission
 
         if bring_packages:
             fields["placement"] = {**dict(fields.get("placement") or {}), "bring_packages": True}
         into, files = fields.pop("into", ""), fields.pop("files", ())
-        plan = plan_of(when, parameters, name or self.name, timezone, into, fields)
+        plan = plan_of(when, parameters, name or self.name, timezone, into, placed(fields, on))
         options = {"space": space, "files": files, "replace": replace is False}
         if deferred := defer_schedule(self, plan | {"name": name}, **options):
             return cast("Job", deferred)

@@ -10,6 +10,7 @@ from datetime import date, datetime, time, timedelta, tzinfo
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, cast
 
+from vgd_kernel.cli.options import read_labels
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.feature_methods import with_feature_methods
 from vgd_kernel.features.jobs.client import job_target
@@ -49,6 +50,7 @@ def schedule(
     name: str = "",
     timezone: str | tzinfo = "",
     into: str = "",
+    on: str | Mapping[str, str] | None = None,
     space: str = "",
     files: Iterable[str | Path] = (),
     replace: bool | None = None,
@@ -79,6 +81,8 @@ def schedule(
         into: The parameter that receives the due time, which is also available in ``VGD_DUE_TIME``.
             With other triggers, it receives the upstream job's results, the changed files or the
             message. For a list of jobs, it receives their results by job name.
+        on: Labels that the worker must have (``{"site": "plant-1"}`` or ``"site=plant-1"``). By
+            default, the job runs on the server's machine.
         space: On a JupyterHub, the ``@GROUP`` space to run in. The target is copied to a folder
             with your name in that space. If it does not exist locally, it is treated as a path in
             that space.
@@ -98,13 +102,23 @@ def schedule(
         ServerError: The file does not exist, the cron expression or a parameter is invalid (status
             400), or no server is available.
     """
-    plan = plan_of(when, parameters, name, timezone, into, fields)
+    plan = plan_of(when, parameters, name, timezone, into, placed(fields, on))
     if deferred := defer_schedule(target, plan):
         return cast(Job, deferred)
     server = connect(space=space) if space else connect()
     submission = Submission(server, space, [str(target)], plan, replace=replace)
     path = job_target(server, target, space, [files] if isinstance(files, str | Path) else files)
     return scheduled(submission.send(path, is_named=bool(name)), space)
+
+
+def placed(fields: Mapping[str, Any], on: str | Mapping[str, str] | None) -> Mapping[str, Any]:
+    """Return a job's settings with the labels of ``on`` in its placement."""
+    if on is None:
+        return fields
+    placement = dict(fields.get("placement") or {})
+    if placement.get("labels"):
+        raise FlowError("Pass the worker's labels either as on= or in placement=, not both.")
+    return {**fields, "placement": placement | {"labels": read_labels(on)}}
 
 
 def plan_of(

@@ -22,7 +22,7 @@ from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.features.jobs.running.targets import FLOW
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.run_record import read_record
-from vgd_kernel.settings import SERVER_FOLDER_VARIABLE, whole_environment
+from vgd_kernel.settings import SERVER_FOLDER_VARIABLE, TASK_VARIABLE, whole_environment
 from vgd_kernel.toolkit.runtime.append_log import UNKNOWN, last_attempt
 from vgd_kernel.toolkit.runtime.datasets import DATASETS, append_accesses, read_accesses
 
@@ -33,6 +33,7 @@ POLL_S = 0.5
 def deliver_here(order: Order) -> Delivery:
     """Execute a job's run for a server; called on a worker of its Dask cluster."""
     local = {SERVER_FOLDER_VARIABLE: str(Path.cwd())}  # the worker's settings, as for deployments
+    local[TASK_VARIABLE] = "1"
     return deliver(order, Runner(FLOW_COMMAND, whole_environment() | local | order.environment))
 
 

@@ -197,7 +197,8 @@ def _row(registry: Registry, version: Version) -> dict[str, Any]:
 
 
 def _serve(registry: Registry, settings: Settings, arguments: argparse.Namespace) -> None:
-    from vgd_kernel.features.serving.launcher import scheduler_of, start_service
+    from vgd_kernel.features.serving.launcher import start_service
+    from vgd_kernel.services.heavy.cluster_tasks import scheduler_of
 
     def scheduler() -> str:
         from vgd_kernel.services.client import Client

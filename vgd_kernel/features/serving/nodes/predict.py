@@ -144,6 +144,10 @@ class Predict(NodeWithCredentials):
     def serves_many_items(self) -> bool:
         return True
 
+    @property
+    def is_idempotent(self) -> bool:
+        return True
+
     def reach(self) -> Reach:
         return Reach(hosts=[self._address()] if self.run_in == "service" else [])
 

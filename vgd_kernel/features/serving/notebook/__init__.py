@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Literal
 from weakref import WeakSet
 
 from vgd_kernel.features.serving.batching import BATCH_ROWS
-from vgd_kernel.features.serving.launcher import scheduler_of, start_service
+from vgd_kernel.features.serving.launcher import start_service
 from vgd_kernel.features.serving.loading import needing
 from vgd_kernel.features.serving.registration import ONLY_HUGGING_FACE, add_content, add_source
 from vgd_kernel.features.serving.registry import Registry
@@ -18,6 +18,7 @@ from vgd_kernel.features.serving.trial_load import check_elsewhere, warn_not_por
 from vgd_kernel.features.serving.usage import Usage
 from vgd_kernel.features.serving.versions import Recipe, Traffic, Version
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.services.heavy.cluster_tasks import scheduler_of
 from vgd_kernel.settings import identity_folder, models_folder, read_settings, whole_environment
 
 if TYPE_CHECKING:

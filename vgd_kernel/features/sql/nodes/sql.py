@@ -392,6 +392,10 @@ class Sql(NodeWithCredentials):
     def item_text_fields(self) -> list[str]:
         return ["table"]
 
+    @property
+    def is_idempotent(self) -> bool:
+        return self.is_query or (bool(self.table) and self.if_exists in ("replace", "upsert"))
+
     def written_targets(self) -> Iterable[tuple[str, str]]:
         is_stored = self.table and (self.engine == "server" or self.database().file)
         replaces = is_stored and self.if_exists in ("replace", "fail")

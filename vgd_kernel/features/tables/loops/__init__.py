@@ -7,7 +7,8 @@ The core finds a loop's body (`model.document.loops`), and runs it as one batch 
 - `refusals`: the bodies that cannot run. `writes`: the items that would overwrite each other.
 - `service`: the handler of *for each*, which runs a `driver.Round` for each message.
 - `driver`: hands the items to ``at_once`` places, and keeps their records and results.
-- `places`: where items run. `process_lane` is the other side of a process.
+- `places`: where items run. `process_lane` is the other side of a process, and `dask_worker` that
+  of `dask_place`.
 - `repeats`: the items that need not run again, after a failure or with ``reuse``.
 - `results`: the table of *collect*.
 

@@ -1,4 +1,4 @@
-"""The places in which a loop's items run: this process, or one of its own for each lane."""
+"""The places in which a loop's items run: this process, one for each lane, or a cluster."""
 
 import asyncio
 import pickle
@@ -8,6 +8,7 @@ from typing import Any, Protocol
 
 from vgd_kernel.engine.loops import Body, Lane, Outcome, RunningLoop, Task
 from vgd_kernel.model.errors import FlowError, MessageError, NodeMemoryError
+from vgd_kernel.settings import TASK_VARIABLE, whole_environment
 from vgd_kernel.toolkit.runtime.folders import NO_FOLDER
 
 
@@ -106,8 +107,17 @@ class OwnProcess:
             self._thread.shutdown(wait=False)
 
 
+def _on_dask(loop: RunningLoop, body: Body, number: int) -> Place:
+    if TASK_VARIABLE in whole_environment():  # it would wait for threads that it holds itself
+        return OwnProcess(loop, body, number)
+    from vgd_kernel.features.tables.loops.dask_place import OnDask
+
+    return OnDask(loop, body, number)
+
+
 PLACES: dict[str, Callable[[RunningLoop, Body, int], Place]] = {
     "thread": ThisProcess,
     "process": OwnProcess,
+    "dask": _on_dask,
 }
 """By the value of ``run_in``. Each takes the loop, its body and the number of the lane."""

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
+from importlib import import_module
 from pathlib import Path
 from typing import Any, Self
 
@@ -76,6 +77,7 @@ class ProcessLane:
         for each in order.types:
             registry.add(each, replace=True)
         services: dict[type, Any] = {**runtime_services(), Policy: order.policy}
+        import_module("pandas")  # now, or a step's thread and the first task would both import it
         if order.appends is not None and (file := whole_environment().get(APPENDS_VARIABLE)):
             services[AppendLog] = AppendLog.of_job(Path(file), **order.appends)
         options = RunOptions(

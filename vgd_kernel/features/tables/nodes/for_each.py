@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from vgd_kernel.features.tables.loops.items import Items
 
 _OVER = {"table": "Rows or groups of the table", "values": "Values", "files": "Files"}
-_PLACES = {"thread": "Thread", "process": "Separate process"}
+_PLACES = {"thread": "Thread", "process": "Separate process", "dask": "Dask cluster"}
 _OF_FILES = {"over": ["files"]}
 
 
@@ -103,7 +103,9 @@ class ForEach(TableFileNode):
     )
     path: Text = text_field(title="Files", description="A folder, or a pattern such as in/*.csv.")
     at_once: int = Field(default=1, ge=1, le=256, alias="atOnce", title="Items at once")
-    run_in: Literal["thread", "process"] = Field(default="thread", alias="runIn", title="Run in")
+    run_in: Literal["thread", "process", "dask"] = Field(
+        default="thread", alias="runIn", title="Run in"
+    )
 
     reuse: bool = Field(
         default=False,

@@ -186,6 +186,7 @@ class ReadTable(TableFileNode):
             "quoted": hint(when=AS_TEXT, section="Layout"),
             "onMisfit": hint(labels=_ON_MISFIT, section="Running"),
             "atStart": hint(section="Running"),
+            "runIn": hint(labels={"": "This machine", "dask": "Dask cluster"}, section="Running"),
             "fileColumn": hint(section="Several files"),
             "joinColumns": hint(section="Several files"),
             "headers": hint(widget="pairs", section="HTTP"),
@@ -303,9 +304,17 @@ class ReadTable(TableFileNode):
         title="Token header",
         description="Such as X-API-Key. Leave empty to send a bearer token.",
     )
+    run_in: Literal["", "dask"] = Field(
+        default="",
+        alias="runIn",
+        title="Run in",
+        description="The cluster streams CSV or Parquet files through the steps that follow.",
+    )
 
     @checked
     def _check_area(self) -> Self:
+        if self.run_in and (self.table.strip() or self.range.strip()):
+            raise ValueError("runIn: The cluster streams only CSV and Parquet files.")
         if self.table.strip() and self.range.strip():
             raise ValueError("range: An Excel table has its own range. Remove one of the two.")
         if self.table.strip() and self.sheet == "*":
@@ -596,7 +605,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
             if options.table or options.cell_range:  # a scan would ignore them, and not refuse them
                 reading = await asyncio.to_thread(read)
             else:
-                reading = await scan_or_read(ctx, name, options, read)
+                reading = await scan_or_read(ctx, name, options, read, on_cluster=bool(node.run_in))
         except FlowError as error:
             ctx.status("red", "ring", error.seen[:80])
             raise

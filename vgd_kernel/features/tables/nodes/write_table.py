@@ -372,6 +372,10 @@ class WriteTable(TableFileNode):
         templates = inputs_named(self.template)
         return [*written, *(replace(x, is_template=is_template(x.name)) for x in templates)]
 
+    @property
+    def is_idempotent(self) -> bool:
+        return not self.append
+
     def written_targets(self) -> Iterable[tuple[str, str]]:
         return [(self.path, self.sheet)] if self.path else []
 

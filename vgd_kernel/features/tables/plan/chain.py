@@ -361,28 +361,34 @@ def _report(table: LazyTable, msg: Message) -> None:
 
 
 _NO_CLUSTER = (
-    "VGD_TABLE_CLUSTER is on, but there is no Dask cluster. Set VGD_SCHEDULER to a scheduler's "
-    "address, create a distributed.Client, or deploy the flow."
+    "VGD_TABLE_CLUSTER is on, but there is no Dask cluster. Start `vgd serve`, set VGD_SCHEDULER "
+    "to a scheduler's address, or create a distributed.Client."
 )
 _NO_WORKER = "has no Dask worker for its query. It continues when one joins, as with `vgd worker`"
 
 
 @contextlib.asynccontextmanager
 async def cluster_access(ctx: Context, work: Work) -> AsyncIterator[None]:
-    """Set `Work.connect` if the settings ask for the cluster; nothing connects before its call."""
-    if not work.settings.table_cluster:
+    """Set `Work.connect` if a query may ask for the cluster; nothing connects before its call."""
+    with _sources_lock:
+        may_need_it = any(each.needs_cluster for each in _sources)
+    if not (may_need_it or work.settings.table_cluster):
         yield
         return
-    tasks = cast(Heavy, ctx.service(HeavyWork)).tasks  # type: ignore[type-abstract]  # by protocol
-    loop = asyncio.get_running_loop()
+    heavy = cast(Heavy, ctx.service(HeavyWork))  # type: ignore[type-abstract]  # by protocol
+    tasks, loop = heavy.tasks, asyncio.get_running_loop()
 
-    def connect() -> Any:
+    def connect(is_required: bool) -> Any:
+        if heavy.is_in_task:
+            return "It is part of a task on a worker already."
         work.progress("connecting to the cluster")
         try:
             return asyncio.run_coroutine_threadsafe(tasks.client(), loop).result()
         except PlatformError as error:
+            if is_required:
+                raise ClusterError(str(error)) from None
             if isinstance(error, NoClusterError) and SERVER_FOLDER_VARIABLE in whole_environment():
-                return None  # a job has the setting from a server, which has it for deployments
+                return "The job has no cluster."  # it has only inherited the setting
             advice = "To run table queries on this machine, turn off VGD_TABLE_CLUSTER."
             cause = _NO_CLUSTER if isinstance(error, NoClusterError) else error
             raise ClusterError(f"{cause} {advice}") from None

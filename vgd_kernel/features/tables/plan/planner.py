@@ -11,14 +11,16 @@ from dataclasses import replace
 from functools import cache, lru_cache
 from importlib import metadata, util
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 from vgd_kernel.features.tables.formats.options import Options, Reading
 from vgd_kernel.features.tables.plan.files import NotScannedError
 from vgd_kernel.features.tables.plan.query_resources import OutOfMemoryError, Work
 from vgd_kernel.features.tables.settings import DEFAULT_LAZY_ROWS, TableSettings
+from vgd_kernel.features.tables.steps.planning import off_cluster
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.settings import whole_environment
 from vgd_kernel.system.address_space import address_limit_bytes
 from vgd_kernel.system.live_files import first_bytes
 from vgd_kernel.toolkit.python.garbage import importing
@@ -48,9 +50,33 @@ class LazyPlanner:
     """See `vgd_kernel.features.tables.steps.planning.Planner`."""
 
     def __init__(self, settings: TableSettings) -> None:
-        self._settings = settings
+        self._at_start = settings
         self._has_scanned = False
         self._busy: list[str] = []
+
+    @property
+    def _settings(self) -> TableSettings:
+        """The settings, with the cluster as it is set now: a notebook may do that after a run."""
+        if text := whole_environment().get("VGD_TABLE_CLUSTER"):
+            return TableSettings(**self._at_start.model_dump() | {"table_cluster": text})
+        return self._at_start
+
+    def uses_cluster(self) -> bool:
+        return self._settings.table_cluster
+
+    def scan_for_cluster(self, ctx: Context, name: str, options: Options) -> Reading:
+        from vgd_kernel.features.tables.formats.sources import local_files
+
+        if options.guard.is_active:
+            raise off_cluster("The flow's sandbox cannot be enforced on other workers.")
+        paths = local_files(name, options.guard)
+        if not (format := _format_if_large(paths, options, 1)):
+            raise off_cluster("Only CSV and Parquet files with rows are streamed.")
+        outcome: Any = self._scan(ctx, name, paths, format, options)
+        if isinstance(outcome, str):
+            raise off_cluster(outcome)
+        outcome.frame.needs_cluster = True
+        return cast(Reading, outcome)
 
     def scan(
         self, ctx: Context, name: str, options: Options, *, has_failed: bool = False

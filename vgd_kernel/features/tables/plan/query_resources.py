@@ -51,8 +51,8 @@ class Work:
     Attributes:
         settings: Those of the run.
         activity: What the thread is doing, for a status.
-        connect: Set if queries are to run on the cluster. Returns a Dask client, or None in a job
-            that has no cluster.
+        connect: Set if queries may run on the cluster. Takes whether a step has asked for that, and
+            returns a Dask client, or else the reason why the query stays here.
         lacks_workers: Its tasks wait because the cluster has no worker.
     """
 
@@ -60,7 +60,7 @@ class Work:
     activity: str = "running query"
     is_cancelled: bool = False
     started_s: float = field(default_factory=time.monotonic)
-    connect: Callable[[], Any] | None = None
+    connect: Callable[[bool], Any] | None = None
     lacks_workers: bool = False
 
     def progress(self, activity: str = "") -> None:

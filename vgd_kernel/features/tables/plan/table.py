@@ -255,13 +255,16 @@ class LazyTable(Deferred):
         from vgd_kernel.features.tables.plan.cluster.distribution import distribute, why_local
 
         sources = self.sources()
+        is_required = any(each.needs_cluster for each in sources)
+        if not (is_required or work.settings.table_cluster):
+            return self.query
         if any(each.is_sandboxed for each in sources):
             for each in self.steps():
                 each.why_local = "The flow's sandbox cannot be enforced on other workers."
             return self.query
-        if (client := work.connect()) is None:
+        if isinstance(client := work.connect(is_required), str):
             for each in self.steps():
-                each.why_local = "A job only uses a cluster that VGD_SCHEDULER or VGD_TASKS names."
+                each.why_local = client
             return self.query
         for each in self.steps():
             each.why_local = why_local(each.query, each.step)
@@ -345,6 +348,9 @@ class LazyTable(Deferred):
 
 class SourceTable(LazyTable):
     """The table of a *read table* node."""
+
+    needs_cluster = False
+    """The node has asked for the cluster, whatever the settings say."""
 
     def __init__(
         self,

@@ -20,6 +20,9 @@ if TYPE_CHECKING:
 
 Write = Callable[[Message], Awaitable[Message]]
 
+_NOT_LOCAL = "Only files that every worker has at the same path are streamed."
+_NO_QUERY = "The next step needs the whole table, or there is none."
+
 
 class Waiting(Protocol):
     """The messages that a node buffers until its other tables arrive."""
@@ -46,6 +49,12 @@ class Planner(Protocol):
         may skip the damaged ones.
         """
 
+    def uses_cluster(self) -> bool:
+        """Return whether the settings send all queries to the cluster."""
+
+    def scan_for_cluster(self, ctx: Context, name: str, options: Options) -> Reading:
+        """Scan files of any size for a query on the cluster, or raise `off_cluster`. It blocks."""
+
     async def step(
         self, ctx: Context, step: TableStep, msg: Message, values: Sequence[Any]
     ) -> Message | None:
@@ -69,14 +78,39 @@ def planner_of(ctx: Context) -> Planner | None:
         return None
 
 
+def off_cluster(reason: str) -> TableError:
+    """Return the error of a *read table* that was asked to run on the cluster, and cannot."""
+    return TableError(
+        f"This table cannot be streamed on the cluster. {reason} Remove run_in, or spread the "
+        'files with for_each_file(…, run_in="dask").',
+        field="runIn",
+    )
+
+
 async def scan_or_read(
-    ctx: Context, name: str, options: Options, read: Callable[[], Reading]
+    ctx: Context,
+    name: str,
+    options: Options,
+    read: Callable[[], Reading],
+    *,
+    on_cluster: bool = False,
 ) -> Reading:
-    """Scan large files lazily if the next nodes accept that, and otherwise call ``read``."""
+    """Scan large files lazily if the next nodes accept that, and otherwise call ``read``.
+
+    Raises:
+        TableError: They are to be streamed ``on_cluster``, and cannot be.
+    """
     planner, context = planner_of(ctx), platform(ctx)
     is_local = name and "://" not in name
     if planner is None or not (is_local and context.may_defer and any(context.wire_counts)):
+        reason = _NO_QUERY if is_local else _NOT_LOCAL
+        if on_cluster:
+            raise off_cluster(reason)
+        if planner is not None and "://" in name and planner.uses_cluster():
+            ctx.log(f"This step does not run on the cluster. {reason}")
         return await asyncio.to_thread(read)
+    if on_cluster:
+        return await asyncio.to_thread(planner.scan_for_cluster, ctx, name, options)
 
     def scan() -> Reading:
         outcome = planner.scan(ctx, name, options)
