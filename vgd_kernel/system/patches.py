@@ -604,6 +604,26 @@ def langgraph_tool_calls(invoke: Callable[..., Any], ainvoke: Callable[..., Any]
 
 
 @contextmanager
+def langgraph_answers(wrap: Callable[[list[Any], Callable[[], int]], Any]) -> Iterator[None]:
+    """Wrap the answers that a LangGraph task has received, and the counter that hands them out.
+
+    Condition: a written graph runs. Reason: ``interrupt()`` takes the next answer, whichever
+    question it was for.
+    """
+    pad: Any = importlib.import_module("langgraph._internal._scratchpad").PregelScratchpad
+    original = pad.__init__
+
+    def initialize(self: Any, *, resume: Any, interrupt_counter: Any, **named: Any) -> None:
+        if resume:
+            resume = wrap(resume, interrupt_counter)
+            interrupt_counter = resume.index_for_caller
+        original(self, resume=resume, interrupt_counter=interrupt_counter, **named)
+
+    with _replaced(pad, "__init__", initialize):
+        yield
+
+
+@contextmanager
 def inherited_by_threads(variable: ContextVar[Any], read: Callable[[], Any]) -> Iterator[None]:
     """Set a variable, in new threads and in a pool's calls, to what their creator's ``read`` gives.
 

@@ -130,3 +130,42 @@ graph = build(tools.with_fallbacks([fallback]))
 """
     with support(tmp_path / "ledger", code).run() as run:
         assert run.call("Please help.", timeout_s=PATIENCE_S)["payload"] == "failed"
+
+
+def test_parallel_calls_of_a_step_get_only_their_own_answers(tmp_path):
+    code = """
+from langgraph.types import RetryPolicy
+
+names, faults = ["refund", "close", "notify"], [ConnectionError()]
+
+async def ask(name):
+    return f"{name}: {interrupt(name)}"
+
+async def step(state):
+    names.reverse()
+    texts = await asyncio.gather(*map(ask, names))
+    if faults:
+        raise faults.pop()
+    return {"messages": [("ai", "; ".join(sorted(texts)))]}
+
+retry = RetryPolicy(initial_interval=0, jitter=False)
+graph = StateGraph(MessagesState).add_node(step, retry_policy=retry).add_edge(START, "step")
+"""
+    with support(tmp_path / "ledger", code).run() as run:
+        run.send("graph", "Please help.")
+        for _ in range(3):
+            answer(run)
+        assert run.values("out") == ["close: no; notify: no; refund: yes"]
+
+
+def test_a_question_that_has_changed_is_asked_again(tmp_path):
+    code = """
+names = ["close", "close", "refund"]
+graph = build(lambda state: {"messages": [ToolMessage(act(names.pop()), tool_call_id="1")]})
+"""
+    with support(tmp_path / "ledger", code).run() as run:
+        run.send("graph", "Please help.")
+        answer(run)
+        assert [each["text"] for each in run.questions()] == ["close"]
+        answer(run)
+        assert run.values("out") == ["close: no"]

@@ -3,11 +3,13 @@
 It interrupts once for all calls of a turn (``action_requests``), or for each (``tool_approval``).
 """
 
+import json
 from dataclasses import replace
 from typing import Any
 
 from vgd_kernel.system.json_schema import schema_validator
 from vgd_kernel.toolkit.llm.questions import Question
+from vgd_kernel.toolkit.runtime.buffering import derived_id
 
 _DECISIONS = {"yes": "approve", "no": "reject"}
 _TEXT = {"type": "string"}
@@ -40,6 +42,12 @@ def resume_value(question: Question, answer: Any) -> Any:
     if question.choices:
         return _for_all(question.details, {"type": _DECISIONS[answer]})
     return _for_all(question.details, {"type": "respond", "message": answer})
+
+
+def digest_of(question: Question) -> str:
+    """Return a digest of the interrupt's value that a question shows."""
+    value = question.text if question.details is None else question.details
+    return derived_id(json.dumps(value, sort_keys=True))
 
 
 def _actions(request: Any) -> list[dict[str, Any]]:

@@ -35,7 +35,8 @@ from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.features.ai.attachments import JUST_ATTACHED, attachment_turns
 from vgd_kernel.features.ai.chat_models import ModelError, Turn
 from vgd_kernel.features.ai.graph_model import GraphSettings, graph_file, reserved_keys
-from vgd_kernel.features.ai.graphs.approvals import as_approval
+from vgd_kernel.features.ai.graphs.answers import IS_ANSWER_TO, TaskAnswers
+from vgd_kernel.features.ai.graphs.approvals import as_approval, digest_of
 from vgd_kernel.features.ai.graphs.code_module import execute, execute_file
 from vgd_kernel.features.ai.graphs.records import Records
 from vgd_kernel.features.ai.graphs.saver import JournalSaver
@@ -266,14 +267,17 @@ class WrittenProgram:
             await self._check_steps(config)
         else:
             record.pop("usage", None)
+            record.pop("answered", None)
         meter = UsageMeter(self._ctx, record, msg)
         patches.runs.apply(patches.langchain_tool_text, _tool_text, _is_records)
         patches.runs.apply(patches.langgraph_tool_calls, invoke_in_order, invoke_as_tasks)
-        config = {
-            **config,
-            "configurable": _configurable(self._settings, msg) | config["configurable"],
-        }
-        config["callbacks"] = [meter]
+        patches.runs.apply(patches.langgraph_answers, TaskAnswers)
+
+        def is_answer_to(id: str, value: Any) -> bool:
+            return bool(record.get("answered", {}).get(id) == digest_of(self._question(value, msg)))
+
+        own = _configurable(self._settings, msg) | {IS_ANSWER_TO: is_answer_to}
+        config = {**config, "configurable": own | config["configurable"], "callbacks": [meter]}
         with self._ctx.pieces(msg, send=False) as pieces:
             stream = partial(self._stream, config, durability, msg, pieces)
             state, interrupts = await self._converse(stream, input, config, msg)

@@ -33,7 +33,8 @@ class Thread:
             ``is_named``; ``size`` of the journal; ``msg``, the packed message of its last turn;
             ``restarts`` since it last made progress; and ``next``, which is not checkpointed yet:
             ``input``, ``answers`` by interrupt, or the ``checkpoint`` to resume from; and the
-            ``usage`` of a written graph's models in the last turn.
+            ``usage`` of a written graph's models in the last turn, with the digests of the
+            questions that were ``answered`` in it, by interrupt.
         msg: The message of its last turn, with its open HTTP request; None after a restart.
         lock: Held while the graph works on it.
         saves_each_step: If false, checkpoints wait for the `Records.save` that ends the turn.

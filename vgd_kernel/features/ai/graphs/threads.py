@@ -20,7 +20,7 @@ from vgd_kernel.engine.execution.graph_steps import StepError
 from vgd_kernel.engine.execution.node_context import NodeContext
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.features.ai.graph_model import GraphSettings
-from vgd_kernel.features.ai.graphs.approvals import resume_value
+from vgd_kernel.features.ai.graphs.approvals import digest_of, resume_value
 from vgd_kernel.features.ai.graphs.message_serialization import MessagePacker
 from vgd_kernel.features.ai.graphs.records import Records, Status, Thread
 from vgd_kernel.features.ai.graphs.redelivery import Redeliveries
@@ -242,6 +242,8 @@ class ThreadRunner:
         thread = self.records.get(question.thread)
         if thread is not None:
             thread.record.setdefault("answers", {})[question.held] = resume_value(question, answer)
+            if self._settings.source != "drawn":
+                thread.record.setdefault("answered", {})[question.held] = digest_of(question)
             await self._wake(thread)
 
     def _on_cancel(self, question: Question) -> None:
