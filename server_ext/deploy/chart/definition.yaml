@@ -104,6 +104,10 @@ spec:
                   type: object
                   description: Environment variables for the flow, available to `${NAME}` and `env.get`.
                   additionalProperties: {type: string}
+                confirm:
+                  type: array
+                  description: "The harms that a deploy may do: `rejected` installs a flow or model that was rolled back earlier, `all-messages` lets a canary take all messages, and `discard-context` lets it discard its changes to a context."
+                  items: {type: string, enum: [rejected, all-messages, discard-context]}
                 public:
                   type: boolean
                   default: false

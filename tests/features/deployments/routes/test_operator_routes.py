@@ -53,11 +53,10 @@ async def test_a_flow_is_deployed_once_restored_after_drift_and_left_rolled_back
     async with httpx.AsyncClient(base_url=url, headers=jp_auth_header, timeout=120) as http:
         platform = Platform(http)
 
-        async def settle(name, *types, **config):
+        async def settle(name, *types, confirm=(), **config):
             """Do what an operator does that has just started."""
-            spec = read_spec(
-                {"spec": {"nodes": [{"type": each, "config": config} for each in types]}}
-            )
+            nodes = [{"type": each, "config": config} for each in types]
+            spec = read_spec({"spec": {"nodes": nodes, "confirm": list(confirm)}})
             request = deployment_request(name, spec, None, limit_bytes=10_000)
             accepted = await Deployer(name, platform).settle(
                 request, await platform.deployment(name)
@@ -72,6 +71,8 @@ async def test_a_flow_is_deployed_once_restored_after_drift_and_left_rolled_back
         await call("POST", f"{one}/rollback", name="a", body={"revision": 2})
         assert await settle("a", "debug") == ("RolledBack", 4)
         assert await settle("a", "debug", "debug") == ("Deployed", 5)
+        assert await settle("a", "debug") == ("NeedsConsent", 5)
+        assert await settle("a", "debug", confirm=["rejected"]) == ("Deployed", 6)
         await call("PUT", one, name="theirs", body={"flow": echo}, expect=201)
         assert await settle("theirs", "debug") == ("NameTaken", 1)
         for password, revision in (("first", 1), ("first", 1), ("second", 2), ("second", 2)):

@@ -78,6 +78,8 @@ def deployment_request(
     has_secrets = outline(entries, installed()) != entries
     digest = _digest([salt, settings, entries] if has_secrets else settings)
     flow = [*entries, _note(name, entries, digest)]
+    if spec.confirm:  # not in the digest, because it does not change the flow
+        settings["confirm"] = spec.confirm
     return {"flow": flow, "public": False, **settings, "strict": True, "rollout": _rollout(spec)}
 
 

@@ -8,7 +8,7 @@ from typing import Any
 
 import httpx
 
-from vgd_kernel.features.deployments.consents import CONSENTS
+from vgd_kernel.features.deployments.consents import IMPLIED
 from vgd_kernel.features.kubernetes.api import Json
 from vgd_kernel.features.kubernetes.operator.spec import ResourceError
 from vgd_kernel.model.errors import ServerError
@@ -53,12 +53,17 @@ class Platform:
         """Deploy a revision and return the deployment.
 
         Raises:
-            ResourceError: The server has found errors in the flow.
+            ResourceError: The server has found errors in the flow, or a harm that needs consent.
         """
-        # nobody can be asked, and the resource states what is to run
-        answer = await self._send("PUT", f"deployments/{name}", {**request, "confirm": CONSENTS})
+        confirm = [*IMPLIED, *request.get("confirm", ())]
+        answer = await self._send("PUT", f"deployments/{name}", {**request, "confirm": confirm})
         if answer.status_code == httpx.codes.BAD_REQUEST:
             raise _refusal(answer.json())
+        if harms := [each for each in _error_of(answer).get("problems", ()) if "consent" in each]:
+            texts = " ".join(each["text"] for each in harms)
+            consents = ", ".join(dict.fromkeys(each["consent"] for each in harms))
+            advice = f"Change the flow, or add {consents} to spec.confirm."
+            raise ResourceError("NeedsConsent", f"{texts} {advice}")
         return _checked(answer)
 
     async def remove(self, name: str) -> None:

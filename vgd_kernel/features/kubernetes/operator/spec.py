@@ -114,6 +114,9 @@ class FlowSpec(_Part):
     environment: dict[str, str] = Field(default_factory=dict)
     secrets: list[SecretUse] = Field(default_factory=list)
     public: bool = False
+    confirm: list[Literal["rejected", "all-messages", "discard-context"]] = Field(
+        default_factory=list
+    )
     replicas: int = 1
     autoscaling: Autoscaling | None = None
     placement: PodPlacement = Field(default_factory=PodPlacement)
