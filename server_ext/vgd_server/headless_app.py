@@ -184,7 +184,7 @@ def configure(order: HeadlessConfig, state: str) -> Config:
         }
     config.ServerApp.tornado_settings = {"log_function": log_refusal}
     config.VGDServerApp.state_dir = state
-    config.VGDServerApp.waits_for_jobs = order.job_wait_s > 0
+    config.VGDServerApp.waits_for_jobs = order.job_wait_s is not None
     config.LocalUsers.token = order.token
     return config
 

@@ -51,7 +51,7 @@ class HeadlessConfig:
         state: Its state folder; empty uses the settings, and None uses a temporary one.
         port: Port to listen on, or the next free one; 0 picks any.
         tells: Whether its log records are forwarded to the parent's log.
-        job_wait_s: How long it may wait for running jobs when it stops.
+        job_wait_s: How long it may wait for running jobs when it stops; None does not name them.
     """
 
     root: str
@@ -60,7 +60,7 @@ class HeadlessConfig:
     port: int = 0
     token: str = field(default_factory=lambda: secrets.token_urlsafe(24))
     tells: bool = False
-    job_wait_s: float = 0.0
+    job_wait_s: float | None = None
 
 
 class PrestartedServer(NamedTuple):
@@ -130,7 +130,7 @@ class HeadlessServer:
         Raises:
             ServerError: It failed to start.
         """
-        self._stop_limit_s = STOP_LIMIT_S + order.job_wait_s
+        self._stop_limit_s = STOP_LIMIT_S + (order.job_wait_s or 0)
         self._process, self._log = waiting or spawn(order.root, environment, account)
         assert self._process.stdin is not None
         assert self._process.stdout is not None

@@ -5,6 +5,7 @@ import contextlib
 import shutil
 import time
 from dataclasses import replace
+from unittest.mock import AsyncMock
 
 import pytest
 import pytest_asyncio
@@ -254,3 +255,14 @@ async def test_a_waiting_flow_names_its_offline_device_until_that_is_removed(fle
     await until(lambda: reason().startswith("device a has been offline since 2"))
     await fleet.devices.remove("a", force=True)
     assert reason().startswith("no workers are available")
+
+
+@pytest.mark.parametrize(("wait_s", "is_interrupted"), [(3600, False), (0, True)])
+async def test_a_restart_waits_for_running_jobs(fleet, monkeypatch, caplog, wait_s, is_interrupted):
+    answers, link = iter(["load", "load", ""]), AsyncMock()
+    fleet.service.controller.jobs_on = AsyncMock(side_effect=answers)
+    monkeypatch.setattr(fleet.devices, "_capable_link", lambda *_: link)
+    assert (await fleet.devices.restart("a", wait_s))["jobs"] == "load"
+    await until(lambda: link.request.await_count)
+    assert list(answers) == [""] * is_interrupted
+    assert ("interrupts these jobs: load" in caplog.text) == is_interrupted

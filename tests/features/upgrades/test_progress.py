@@ -6,9 +6,10 @@ import pytest
 
 from vgd_kernel.features.deployments.rollouts.waves import Waves
 from vgd_kernel.features.jobs.model import Job
+from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.features.upgrades.progress import DeviceProgress, Upgrade
 from vgd_kernel.features.upgrades.release import Release
-from vgd_kernel.features.upgrades.service import Driver, JobWait
+from vgd_kernel.features.upgrades.service import Driver
 from vgd_kernel.services.cluster.card import WorkerCard
 
 
@@ -148,6 +149,9 @@ async def test_a_device_restarts_when_its_jobs_have_had_their_time(site, limit_s
     async def running():
         return [(job, None)]
 
+    async def jobs_on(card):
+        return await Schedule.names_on(SimpleNamespace(running=running), card)
+
     async def request(_, step, **fields):
         steps.append(step)
         return {"phase": "installed"} if step == "status" else []
@@ -156,9 +160,9 @@ async def test_a_device_restarts_when_its_jobs_have_had_their_time(site, limit_s
         pass
 
     leading = SimpleNamespace(held=nothing, write=nothing)
-    server = SimpleNamespace(controller=SimpleNamespace(leading=leading, labeled=lambda x: x))
+    server = SimpleNamespace(controller=SimpleNamespace(leading=leading, jobs_on=jobs_on))
     upgrade, table = begin(online), SimpleNamespace(put=None)
-    driver = Driver(upgrade, server, table, None, lambda: True, JobWait(running, limit_s))
+    driver = Driver(upgrade, server, table, None, lambda: True, limit_s)
     await driver._take_turn(SimpleNamespace(card=online["a"], request=request))
     assert upgrade.devices["a"].reason == reason
     assert ("activate" in steps) == reason.startswith("restarting")

@@ -39,9 +39,9 @@ class DeviceCalls(BaseClient):
         path = url_path("devices", name, "log")
         return list(self._call("GET", path, params={"lines": lines})["lines"])
 
-    def restart_device(self, name: str) -> None:
-        """Ask a device's worker to drain its flows and restart."""
-        self._call("POST", url_path("devices", name, "restart"))
+    def restart_device(self, name: str) -> Json:
+        """Ask a device's worker to drain and restart; return it, with the ``jobs`` it waits for."""
+        return self._call("POST", url_path("devices", name, "restart"))
 
     def remove_device(self, name: str, *, force: bool = False) -> Json:
         """Revoke a device's certificate and remove it; one that is online needs ``force``."""

@@ -82,7 +82,7 @@ paths:
       x-permission: workers:change
       responses:
         "202":
-          description: The device has accepted the request.
+          description: The device has accepted the request. If `jobs` names running jobs, it first waits up to `job_wait_s` seconds for them.
           content: {application/json: {schema: {$ref: "#/components/schemas/Device"}}}
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}

@@ -58,7 +58,8 @@ class LogHandler(_Handler):
 class RestartHandler(_Handler):
     @allowed("workers:change")
     async def post(self, name: str) -> None:
-        self.answer(await (await self.devices()).restart(name), 202)
+        job_wait_s = (await self.platform()).settings.cluster.job_wait_s
+        self.answer(await (await self.devices()).restart(name, job_wait_s), 202)
 
 
 class ClonesHandler(_Handler):

@@ -365,11 +365,25 @@ class Devices:
         link = self._capable_link(name, WORKER_LOG, "send its log")
         return [str(line) for line in await link.request(WORKER_LOG, lines=lines)]
 
-    async def restart(self, name: str) -> Json:
-        """Ask a device's worker to drain and restart; return when it acknowledges."""
+    async def restart(self, name: str, job_wait_s: float) -> Json:
+        """Ask a device's worker to drain and restart, once its running jobs have had their time.
+
+        It returns the device without waiting for these ``jobs``.
+        """
         described = self.describe(name)
-        await self._capable_link(name, RESTART, "be restarted from the server").request(RESTART)
+        link = self._capable_link(name, RESTART, "be restarted from the server")
+        if jobs := await self._controller.jobs_on(link.card):
+            self._tasks.spawn(self._restart_after_jobs(name, link, self.monotonic() + job_wait_s))
+            return described | {"jobs": jobs, "job_wait_s": job_wait_s}
+        await link.request(RESTART)
         return described
+
+    async def _restart_after_jobs(self, name: str, link: Link, end_s: float) -> None:
+        while (jobs := await self._controller.jobs_on(link.card)) and self.monotonic() < end_s:  # noqa: ASYNC110 - the store has no events
+            await asyncio.sleep(0.5)
+        if jobs:
+            logger.warning("The restart of %s interrupts these jobs: %s.", name, jobs)
+        await self._capable_link(name, RESTART, "be restarted from the server").request(RESTART)
 
     def _capable_link(self, name: str, capability: str, action: str) -> Link:
         link = self.link(name)

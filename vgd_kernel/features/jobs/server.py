@@ -69,6 +69,8 @@ def setup(platform: Platform) -> Hooks:
     schedule.calls.variables = sandboxes.variables
     platform.provide(schedule=schedule, runner=runner, job_sandboxes=sandboxes)
     rollout_warnings = RolloutWarnings(store, platform.root, deployments, schedule.execution)
+    controller = deployments.controller
+    controller.jobs_on = lambda card: schedule.names_on(controller.labeled(card))
     schedule.execution.review = rollout_warnings.review
 
     async def start() -> None:

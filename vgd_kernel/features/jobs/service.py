@@ -51,6 +51,7 @@ from vgd_kernel.features.jobs.timetable import due_text, next_due, read_time
 from vgd_kernel.features.jobs.topics import Topics
 from vgd_kernel.features.jobs.validation import JobValidator, in_its_zone, read_job
 from vgd_kernel.model.parameters import Parameter
+from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.moves import Move
 from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
 from vgd_kernel.services.secrets import SecretStore
@@ -444,6 +445,15 @@ class Schedule:
         unfinished = await asyncio.to_thread(self._store[RunTable].unfinished)
         jobs = {row.job.id: row.job for row in await asyncio.to_thread(self._store[JobTable].all)}
         return [(jobs[x.job], x) for x, _ in unfinished if x.state == "running" and x.job in jobs]
+
+    async def names_on(self, card: WorkerCard) -> str:
+        """Return the names of the running jobs whose placement allows a worker."""
+        placements = {job.name: job.placement for job, _ in await self.running()}
+        return ", ".join(
+            name
+            for name, x in placements.items()
+            if x and x.names_a_worker and card.matches(x.labels)
+        )
 
     async def drain(self, wait_s: float) -> None:
         """Wait for the running jobs before the server stops, and log those that it interrupts."""

@@ -18,6 +18,6 @@ rollback restores no data: the replaced version must be able to open what a work
 from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
-    requires=("audit", "deployments", "devices", "environments", "jobs", "monitoring"),
+    requires=("audit", "deployments", "devices", "environments", "monitoring"),
     routes=("/upgrades",),
 )

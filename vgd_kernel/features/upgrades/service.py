@@ -5,8 +5,8 @@ import logging
 import secrets
 import sqlite3
 import time
-from collections.abc import Awaitable, Callable, Iterable
-from typing import Annotated, Any, NamedTuple
+from collections.abc import Callable, Iterable
+from typing import Annotated, Any
 
 from pydantic import Base64Bytes, BaseModel, ConfigDict, Field
 
@@ -20,14 +20,13 @@ from vgd_kernel.features.devices.service import Devices
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.locks import Lock
 from vgd_kernel.features.environments.transfer import send_wheels
-from vgd_kernel.features.jobs.model import Job, JobRun
 from vgd_kernel.features.upgrades.eligibility import UPGRADE
 from vgd_kernel.features.upgrades.progress import UNDER_WAY, DeviceProgress, Upgrade
 from vgd_kernel.features.upgrades.release import Release, from_index, from_wheel, lock_for
 from vgd_kernel.features.upgrades.store import HISTORY, UpgradeTable
 from vgd_kernel.model.errors import FlowError, VgdError, WorkerLostError
 from vgd_kernel.services.cluster import handshake
-from vgd_kernel.services.cluster.card import WorkerCard, describe_labels
+from vgd_kernel.services.cluster.card import describe_labels
 from vgd_kernel.services.telemetry.snapshot import Sample
 from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
 
@@ -44,22 +43,6 @@ MAX_INSTALLS = 3
 logger = logging.getLogger(__name__)
 
 
-class JobWait(NamedTuple):
-    """Lists the running jobs, and says how long the restart of a worker waits for its own."""
-
-    running: Callable[[], Awaitable[list[tuple[Job, JobRun]]]]
-    limit_s: float
-
-    async def names_on(self, card: WorkerCard) -> str:
-        """Return the names of the running jobs whose placement allows a worker."""
-        placements = {job.name: job.placement for job, _ in await self.running()}
-        return ", ".join(
-            name
-            for name, x in placements.items()
-            if x and x.names_a_worker and card.matches(x.labels)
-        )
-
-
 class Driver:
     """Drives one upgrade to completion. Call all methods on one event loop."""
 
@@ -70,12 +53,12 @@ class Driver:
         table: UpgradeTable,
         cache: Cache,
         is_busy: Callable[[], bool],
-        jobs: JobWait,
+        job_wait_s: float,
     ) -> None:
         """``is_busy`` says whether any upgrade is running or about to start."""
         self.upgrade, self._is_busy = upgrade, is_busy
         self._controller, self._table, self._cache = deployments.controller, table, cache
-        self._jobs, self._job_deadlines = jobs, dict[str, float]()
+        self._job_wait_s, self._job_deadlines = job_wait_s, dict[str, float]()
         self._saved: object = None
         self._saving, self._resolving = asyncio.Lock(), asyncio.Lock()
         self._transfers = asyncio.Semaphore(TRANSFERS)
@@ -161,8 +144,8 @@ class Driver:
                 await self._ask(link, "discard")
             device.become("canceled", "The upgrade stopped before it was restarted.")
         elif phase == "installed":
-            if jobs := await self._jobs.names_on(self._controller.labeled(link.card)):
-                now, limit_s = time.monotonic(), self._jobs.limit_s
+            if jobs := await self._controller.jobs_on(link.card):
+                now, limit_s = time.monotonic(), self._job_wait_s
                 if now < self._job_deadlines.setdefault(name, now + limit_s):
                     device.reason = f"waiting up to {limit_s:g} s for these jobs to finish: {jobs}"
                     return
@@ -267,9 +250,9 @@ class Upgrades:
         devices: Devices,
         table: UpgradeTable,
         cache: Cache,
-        jobs: JobWait,
+        job_wait_s: float,
     ) -> None:
-        self._deployments, self._devices, self._jobs = deployments, devices, jobs
+        self._deployments, self._devices, self._job_wait_s = deployments, devices, job_wait_s
         self._table, self._cache = table, cache
         self._drivers: list[Driver] = []
         self._runs: dict[Driver, asyncio.Task[None]] = {}
@@ -358,7 +341,7 @@ class Upgrades:
 
     def _driver_of(self, upgrade: Upgrade) -> Driver:
         return Driver(
-            upgrade, self._deployments, self._table, self._cache, self._is_busy, self._jobs
+            upgrade, self._deployments, self._table, self._cache, self._is_busy, self._job_wait_s
         )
 
     def _is_busy(self) -> bool:

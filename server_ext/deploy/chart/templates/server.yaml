@@ -47,6 +47,7 @@ spec:
     spec:
       {{- include "vgd.pod" . | nindent 6 }}
       {{- include "vgd.podAccount" (list . .Values.server "server") | nindent 6 }}
+      terminationGracePeriodSeconds: 90  # it waits up to 60 s for running jobs
       containers:
         - name: server
           {{- include "vgd.container" (list . "server" .Values.server.resources) | nindent 10 }}

@@ -116,6 +116,7 @@ class Controller:
         vitals: The workers' health metrics, by address.
         screen: Admits a new link and may change its labels; it closes a link that it rejects.
         labeled: Returns a card with the labels that were set on the server.
+        jobs_on: Returns the names of the running jobs that a worker's restart may interrupt.
         on_link: Called with a worker's address and its new link, or None when that is lost.
         on_routes: Called with a worker's address and the HTTP routes of its replicas.
     """
@@ -179,6 +180,7 @@ class Controller:
         self._outboxes: dict[str, Mapping[str, Waiting]] = {}  # of the workers that report any
         self.screen: Callable[[Link], Awaitable[bool]] | None = None
         self.labeled: Callable[[WorkerCard], WorkerCard] = lambda card: card
+        self.jobs_on: Callable[[WorkerCard], Awaitable[str]] = lambda card: asyncio.sleep(0, "")
         self.on_link: Callable[[str, Link | None], None] = lambda address, link: None
         self.on_routes: Callable[[str, dict[str, Any]], None] = lambda address, routes: None
         self.types_of = catalog.types_of

@@ -81,8 +81,13 @@ def run(arguments: argparse.Namespace) -> int:
                 for line in client.device_log(name, lines=arguments.lines):
                     print(json.dumps({"line": line}) if as_json else visible(line))
             case "restart":
-                client.restart_device(name)
-                say(json.dumps({"restarting": name}) if as_json else f"{name} is restarting.")
+                device, text = client.restart_device(name), f"{name} is restarting."
+                if jobs := device.get("jobs"):
+                    text = (
+                        f"{name} waits up to {device['job_wait_s']:g} s for these jobs, and then "
+                        f"restarts, which interrupts those that still run: {jobs}."
+                    )
+                say(json.dumps({"restarting": name}) if as_json else text)
             case "remove":
                 removed = client.remove_device(name, force=arguments.force)
                 end = " and revoked its certificate" if removed["revoked"] else "; it can reconnect"
