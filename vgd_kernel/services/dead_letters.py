@@ -3,6 +3,7 @@
 import base64
 import json
 import time
+from contextlib import suppress
 from typing import Any
 
 from vgd_kernel.engine.reporting.errors import error_text
@@ -11,6 +12,7 @@ from vgd_kernel.model.message import SHARED_KEYS, Message
 from vgd_kernel.services import typed_json
 from vgd_kernel.services.message_serialization import Incomplete, Parcel, Unpacker, join, size
 from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse
+from vgd_kernel.toolkit.runtime.buffering import PACKED
 from vgd_kernel.toolkit.security.redaction import redact
 from vgd_kernel.toolkit.values.preview import preview
 from vgd_kernel.toolkit.values.serialize import to_jsonable
@@ -23,8 +25,11 @@ MAX_BYTES = 64 << 20
 
 def dead_letter(node: str, author: str, error: str | BaseException, msg: Message) -> Json:
     """Return a failed message as restorable JSON data, with secrets redacted."""
+    if parts := msg.get(PACKED):
+        with suppress(Exception):  # a library may raise anything; it is then "not whole"
+            (msg,) = Unpacker().unpack(parts[0], parts[1:], _closed_response)
     own = {key: value for key, value in msg.items() if key not in SHARED_KEYS}
-    data = _exact_form(own)
+    data = None if PACKED in own else _exact_form(own)
     letter = {
         "node": node,
         "author": author,

@@ -19,6 +19,9 @@ from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.store.state import StateTable
+from vgd_kernel.features.healing.dead_letters import DeadLetterQueues
+from vgd_kernel.features.healing.store import HealingTables
+from vgd_kernel.services import typed_json
 from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
@@ -167,6 +170,41 @@ async def test_shifted_ids_are_refused_if_state_on_devices_could_not_follow(site
     await site.send("ask-a-person", 7)
     with pytest.raises(DeploymentStateError, match=r"have shifted \(ask-a-person\)"):
         await site.deploy(asking("Known", "Pay"))
+
+
+async def test_a_dead_letter_follows_a_node_whose_id_has_shifted(site):
+    def flow(**codes):
+        flow = Flow()
+        for name, code in codes.items():
+            flow.inject(name=name).python(f"def handle(msg): {code}").debug(name=f"{name} out")
+        return flow
+
+    queues = DeadLetterQueues(site.service, site.store[HealingTables], site.store[StateTable])
+    await site.deploy(flow(pay="raise KeyError"))
+    await site.service.send("f", "pay", {"payload": 1})
+    await until(lambda: "KeyError" in str(site.service.journal("f").read("log")))
+    await queues.collect("f")
+    await site.deploy(flow(other="return msg", pay="return {**msg}"))
+    assert [each["node"] for each in await queues.messages("f")] == ["python-2"]
+    assert await queues.send_all("f", "python-2") == {"resent": 1, "skipped": 0}
+    await until(lambda: site.service.journal("f").read("debug"))
+    assert [each.node for each in site.service.journal("f").read("debug")] == ["pay-out"]
+
+
+@pytest.mark.exhaustive
+async def test_a_table_that_waits_at_a_removed_join_becomes_a_whole_dead_letter(site):
+    def flow(name):
+        flow = Flow()
+        code = "import pandas as pd\ndef handle(msg): return {'payload': pd.DataFrame({'k': [7]})}"
+        left, right = (flow.inject(name=x).python(code, name=f"read {x}") for x in "ab")
+        left.join_tables(right, on="k", name=name)
+        return flow
+
+    await site.deploy(flow("first"))
+    await site.send("a", 1, kind="messages", to="first")
+    await site.deploy(flow("second"))
+    ((node, table),) = await site.dead_letters()
+    assert (node, list(typed_json.read(table)["k"])) == ("first", [7])
 
 
 async def test_a_file_does_not_replace_the_deployment_of_another(site):

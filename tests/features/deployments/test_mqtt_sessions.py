@@ -74,6 +74,11 @@ async def test_a_session_outlasts_a_stop_and_a_notebook_and_ends_with_its_deploy
         await service.put("stopped", typed.entries())
         await until(lambda: connected("running") and connected("stopped") == {"typed"})
         (generated,) = connected("running")
+        await service.put("edited", subscriber(port).entries())
+        await until(lambda: connected("edited"))
+        (earlier,) = connected("edited")
+        await service.put("edited", vgd.Flow().inject().flow.entries())
+        await until(lambda: service.describe("edited")["running"] == 2)
         await service.set_desired("stopped", running=False)
         await until(lambda: service.describe("stopped")["state"] == "stopped")
         await service.controller.settled("stopped")
@@ -82,6 +87,6 @@ async def test_a_session_outlasts_a_stop_and_a_notebook_and_ends_with_its_deploy
             await until(lambda: "Connected to broker: typed-" in str(run.logs()))
         assert await has_stored_session(port, "typed")
 
-        for name, client_id in (("stopped", "typed"), ("running", generated)):
+        for name, client_id in (("stopped", "typed"), ("running", generated), ("edited", earlier)):
             await service.remove(name)
             assert not await has_stored_session(port, client_id)

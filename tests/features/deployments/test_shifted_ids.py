@@ -45,3 +45,11 @@ def test_ids_that_the_user_has_chosen_never_shift():
         return [{"id": f"step-{n}", "type": "delay", "name": x} for n, x in enumerate(names, 1)]
 
     assert shifted_ids(steps("a", "b"), steps("b", "a")) == {}
+
+
+def test_the_copies_in_subflow_instances_follow():
+    def flow(*steps):
+        inner = [each | {"z": "sub"} for each in branches(*steps) if each["type"] != "tab"]
+        return [{"id": "sub", "type": "subflow"}, *inner, {"id": "one", "type": "subflow:sub"}]
+
+    assert shifted_ids(flow(A), flow(B, A)) == {"delay": "delay-2", "one-delay": "one-delay-2"}

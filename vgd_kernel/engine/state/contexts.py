@@ -22,7 +22,7 @@ from vgd_kernel.model.document.expand import Expanded
 from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.toolkit.js.kinds import exact_copy
 from vgd_kernel.toolkit.llm.questions import DURABLE_PREFIX, QUESTION_KEY
-from vgd_kernel.toolkit.runtime.buffering import group_in, message_in
+from vgd_kernel.toolkit.runtime.buffering import PACKED, group_in, message_in
 from vgd_kernel.toolkit.runtime.context_stores import (
     REPLICATED,
     ContextBackend,
@@ -58,7 +58,11 @@ def questions_in(state: Mapping[Any, Any]) -> list[Any]:
 
 def messages_in(pieces: Iterable[Any]) -> list[Message]:
     """Return the messages and incomplete groups among a node's held items."""
-    return [msg for piece in pieces if (msg := message_in(piece) or group_in(piece))]
+    held = ((piece, msg) for piece in pieces if (msg := message_in(piece) or group_in(piece)))
+    return [
+        {**msg, PACKED: piece["packed"]} if msg is not piece and "packed" in piece else msg
+        for piece, msg in held
+    ]
 
 
 class Contexts:

@@ -81,6 +81,7 @@ FEATURE = Feature(
         "rollouts.waves",
         "routes.pages",
         "service",
+        "shifted_ids",
         "store.deployments",
         "store.state",
         "table_chunks",

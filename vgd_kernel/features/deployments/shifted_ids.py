@@ -11,6 +11,7 @@ from collections.abc import Callable, Hashable, Iterable, Mapping
 from typing import NamedTuple
 
 from vgd_kernel.engine.state.snapshot import fingerprint
+from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES, wires_of
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.toolkit.builder.defaults import free_id
@@ -47,7 +48,8 @@ _EVIDENCE: tuple[Callable[[_Node], Hashable], ...] = (
 def shifted_ids(old: list[Entry], new: list[Entry]) -> dict[str, str]:
     """Return the new ID of each old node whose ID has changed or now means another node.
 
-    A node that is gone gets an ID that no flow has, so that it counts as removed.
+    A node that is gone gets an ID that no flow has, so that it counts as removed. The copies of a
+    node in subflow instances are included.
     """
     stems = {_stem(entry["id"]) for entry in old if _has_generated_id(entry)}
     counts = [Counter(_stem(entry["id"]) for entry in flow) for flow in (old, new)]
@@ -66,6 +68,11 @@ def shifted_ids(old: list[Entry], new: list[Entry]) -> dict[str, str]:
                 ids[old_id] = new_id
                 del unmatched[old_id], candidates[new_id]
     ids |= {id: f"{id} (removed)" for id in unmatched if id in taken}
+    flow = expand(old)
+    for id, entry in flow.nodes.items():  # an instance comes before the copies of its nodes
+        around = str(entry.get("z"))
+        if around in flow.nodes and (inner := id.removeprefix(f"{around}-")) != id:
+            ids[id] = f"{ids.get(around, around)}-{ids.get(inner, inner)}"
     return {old_id: new_id for old_id, new_id in ids.items() if old_id != new_id}
 
 

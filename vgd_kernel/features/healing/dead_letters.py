@@ -15,6 +15,7 @@ from vgd_kernel.engine.state.change_tracker import LOGS, STATES, Key
 from vgd_kernel.engine.state.contexts import messages_in, questions_in
 from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownDeploymentError
+from vgd_kernel.features.deployments.shifted_ids import shifted_ids
 from vgd_kernel.features.deployments.table_chunks import read_state
 from vgd_kernel.features.healing.failures import BATCH_SIZE
 from vgd_kernel.features.healing.incidents import Json
@@ -61,10 +62,12 @@ class DeadLetterQueues:
         self._fetches: dict[str, asyncio.Task[list[Json]]] = {}  # by replica
         self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
         self._full: set[str] = set()
+        self._shifts: dict[tuple[str, int, int], dict[str, str]] = {}  # between two revisions
         self._stored: deque[str] = deque(maxlen=RECENT_KEYS)
         deployments.controller.backlogs.dead_letters = self.add
 
     async def count(self) -> None:
+        self._shifts.clear()  # a new deployment of the same name reuses the numbers
         self.counts = await asyncio.to_thread(self._tables.counts)
         self.usage = await asyncio.to_thread(self._tables.usage)
 
@@ -210,6 +213,17 @@ class DeadLetterQueues:
         item = self._deployments.controller.machine.items.get(flow)
         return [copy.id for copy in item.wanted() if copy.phase == "running"] if item else []
 
+    async def _id_in(self, revision: int, row: Json, key: str) -> str:
+        """Return the ID that a letter's ``node`` or ``author`` has in another revision."""
+        flow, before = row["flow"], row.get("revision")
+        if not (before and revision) or before == revision:
+            return str(row[key])
+        if (shifted := self._shifts.get((flow, before, revision))) is None:
+            old, new = [await self._deployments.revision(flow, n) for n in (before, revision)]
+            shifted = await asyncio.to_thread(shifted_ids, old.flow, new.flow)
+            self._shifts[flow, before, revision] = shifted
+        return str(shifted.get(row[key], row[key]))
+
     async def messages(self, flow: str) -> list[Json]:
         """Return the oldest messages in a deployment's dead-letter queue, up to a page.
 
@@ -221,11 +235,14 @@ class DeadLetterQueues:
         names = {entry["id"]: str(entry.get("name") or "") for entry in entries}
         labels = {entry["id"]: entry_name(entry) for entry in entries}
         shown = ("id", "flow", "time", "reason", "msg", "is_whole")
+        rows = await asyncio.to_thread(self._tables.messages, flow)
+        for row in rows:
+            row["author"] = await self._id_in(revision, row, "author")
         return [
             {key: row[key] for key in shown}
             | {"node": row["author"], "node_name": names.get(row["author"]) or row["author"]}
             | {"node_label": labels.get(row["author"], row["author"])}
-            for row in await asyncio.to_thread(self._tables.messages, flow)
+            for row in rows
         ]
 
     async def send(self, flow: str, id: int, fixed: Json | None = None, *, node: str = "") -> str:
@@ -246,10 +263,12 @@ class DeadLetterQueues:
                     f"Only a preview of message {id} was stored, because it is too large or not "
                     "plain data. Send a corrected message instead, or drop it."
                 )
-            target = await self._deployments.node_id(flow, node) if node else row["node"]
-            await self._deliver(flow, row["copy"], target, row["msg"] if fixed is None else fixed)
+            if node:
+                node = await self._deployments.node_id(flow, node)
+                row |= {"node": node, "author": node, "revision": 0}
+            author = await self._deliver(row, row["msg"] if fixed is None else fixed)
             await self._remove(id)
-        return str(target if node else row["author"])
+        return author
 
     async def send_all(self, flow: str, node: str = "") -> Json:
         """Resend the messages that failed at a node (an ID or name), or at any, oldest first.
@@ -262,7 +281,7 @@ class DeadLetterQueues:
             UnknownNodeError: There is no such node.
             DeploymentStateError: The deployment is not running.
         """
-        self._deployments.describe(flow)
+        revision = self._deployments.describe(flow)["revision"]
         await self.collect(flow)
         last = max(await asyncio.to_thread(self._tables.message_ids, flow), default=0)
         # The document has neither removed nodes nor those of subflow instances.
@@ -270,7 +289,7 @@ class DeadLetterQueues:
             node = await self._deployments.node_id(flow, node)
         resent = skipped = next_id = 0
         while page := await asyncio.to_thread(self._tables.messages, flow, next_id, last):
-            rows = [row for row in page if node in ("", row["author"])]
+            rows = [row for row in page if node in ("", await self._id_in(revision, row, "author"))]
             for first in range(0, len(rows), RESEND_BATCH):
                 resent += await self._send_batch(flow, rows[first : first + RESEND_BATCH])
             remaining = await self._remaining(flow, page)
@@ -291,22 +310,25 @@ class DeadLetterQueues:
                 for row in rows:
                     if row["is_whole"] and row["id"] in remaining:
                         with contextlib.suppress(UnknownNodeError):
-                            await self._deliver(flow, row["copy"], row["node"], row["msg"])
+                            await self._deliver(row, row["msg"])
                             sent.append(row["id"])
             finally:
                 await self._remove(*sent)
         return len(sent)
 
-    async def _deliver(self, flow: str, own: str, node: str, msg: Json) -> None:
-        """Send a message to the replica that failed on it, or another one with the node."""
-        copies = sorted(self._copies(flow), key=lambda copy: copy != own)
+    async def _deliver(self, row: Json, msg: Json) -> str:
+        """Send to the replica that failed, or another one with the node; return its author's ID."""
+        flow = row["flow"]
+        copies = sorted(self._copies(flow), key=lambda copy: copy != row["copy"])
         if not copies:
             raise DeploymentStateError(f'"{flow}" is not running. Start it first.')
-        for copy in copies:
+        replicas = self._deployments.controller.machine.items[flow].copies
+        for copy, revision in [(id, replicas[id].runs) for id in copies]:
+            node = await self._id_in(revision, row, "node")
             if await ask_replica(self._deployments, copy, "heal.send", node=node, msg=msg):
-                return
+                return await self._id_in(revision, row, "author")
         raise UnknownNodeError(
-            f'Node "{node}" is no longer running. Choose another node for the message.'
+            f'Node "{row["node"]}" is no longer running. Choose another node for the message.'
         )
 
     async def drop(self, flow: str, id: int) -> None:

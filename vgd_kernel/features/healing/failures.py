@@ -54,11 +54,12 @@ class Failures:
         on_lost: Callable[[], None] = lambda: None,
         will_retry: Callable[[Message], bool] = lambda msg: False,
         hold_back: Callable[[str, str], Callable[[], None] | None] = lambda node, cause: None,
+        revision: Callable[[], int] = int,
     ) -> None:
         """Append dead letters to ``letters``; call ``on_lost`` for each that does not fit."""
         self._letters: deque[Json] = deque() if letters is None else letters
         self._bytes = sum(letter["bytes"] for letter in self._letters)
-        self._on_lost, self._will_retry = on_lost, will_retry
+        self._on_lost, self._will_retry, self._revision = on_lost, will_retry, revision
         self._hold_back, self.may_drop = hold_back, False
         self._releases: dict[str, Callable[[], None]] = {}  # by node
         self._all: Counter[str] = Counter()
@@ -103,7 +104,9 @@ class Failures:
         if is_at_limit or (self.may_drop and self._is_full):
             self._on_lost()
         else:
-            self._append(dead_letter(node, author, error, msg) | more)
+            self._append(
+                dead_letter(node, author, error, msg) | more | {"revision": self._revision()}
+            )
         if self._is_full and not self.may_drop and (release := self._hold_back(node, _FULL_CAUSE)):
             self._releases[node] = release
 

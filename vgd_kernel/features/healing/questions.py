@@ -18,8 +18,8 @@ MAX_CIRCUITS = 50
 class RunRepairs:
     """Handles the ``heal.*`` requests; ``run`` returns the run or raises `FlowError`."""
 
-    def __init__(self, run: Callable[[], Run]) -> None:
-        self._run = run
+    def __init__(self, run: Callable[[], Run], revision: Callable[[], int]) -> None:
+        self._run, self._revision = run, revision
         self._failures = Failures()
 
     def prepare(self, run: Run) -> None:
@@ -28,7 +28,11 @@ class RunRepairs:
         if run.custody.is_available:
             custody = run.custody
             self._failures = Failures(
-                custody.dead_letters, custody.count_lost, run.will_retry, run.repairs.hold_back
+                custody.dead_letters,
+                custody.count_lost,
+                run.will_retry,
+                run.repairs.hold_back,
+                self._revision,
             )
             run.observe_errors(self._failures.record)
 
@@ -88,6 +92,6 @@ class RunRepairs:
 
 
 def attach(inspection: Inspection) -> None:
-    repairs = RunRepairs(inspection.running)
+    repairs = RunRepairs(inspection.running, lambda: inspection.revision())
     inspection.on_prepare(repairs.prepare)
     inspection.questions.add(repairs.questions())

@@ -10,6 +10,9 @@ from vgd_kernel.model.message import Message
 Release = Callable[[], None]
 """Reports that a node has finished with a message; later calls do nothing."""
 
+PACKED = ":packed"
+"""Key of a discarded message that is only an ID, because its node stored it as these bytes."""
+
 _UNSAVED = ":unsaved"
 
 

@@ -311,25 +311,51 @@ class Orders:
         """
         item = self._controller.machine.items.get(name)
         copies = [(it, it.runs or item.revision) for it in item.copies.values()] if item else []
-        endings = []
-        for copy, number in copies:
-            with contextlib.suppress(VgdError):  # its part or a secret is gone
-                if order := await asyncio.to_thread(self._ending, copy, number, shared_ids):
-                    endings.append(partial(self._end_sessions, copy.last_machine, order))
+        revisions = await asyncio.to_thread(self._with_other_brokers, name)
+        endings, known = [], set[tuple[object, ...]]()
+        for copy, last in copies:
+            for number in (last, *(each for each in revisions if each != last)):
+                with contextlib.suppress(VgdError):  # its part or a secret is gone
+                    ending = partial(self._ending, copy, number, shared_ids, known)
+                    if order := await asyncio.to_thread(ending, with_typed=number == last):
+                        endings.append(partial(self._end_sessions, copy.last_machine, order))
         return lambda: asyncio.gather(*(end() for end in endings))
 
+    def _with_other_brokers(self, name: str) -> list[int]:
+        """Return the last revision with each set of subscribed brokers, newest first. It blocks."""
+        numbers = {}
+        for revision in self._store[DeploymentTable].revisions(name):
+            pairs = zip(revision.flow, with_sessions(revision.flow, str), strict=True)
+            if ids := frozenset(new["clientid"] for old, new in pairs if new is not old):
+                numbers[ids] = revision.number
+        return sorted(numbers.values(), reverse=True)
+
     def _ending(
-        self, copy: Copy, number: int, shared_ids: Collection[str]
+        self,
+        copy: Copy,
+        number: int,
+        shared_ids: Collection[str],
+        known: set[tuple[object, ...]],
+        *,
+        with_typed: bool,
     ) -> dict[str, Any] | None:
-        """Return the request that ends a replica's sessions, or None if it has none."""
+        """Return the request that ends a replica's sessions, or None if it has none.
+
+        Args:
+            known: The sessions of other requests, to which these are added.
+            with_typed: Include typed client IDs. Those of earlier revisions may have new users.
+        """
         revision = self._store[DeploymentTable].revision(deployment_of(copy.id), number)
-        automatic = {it["id"] for it in revision.flow if is_automatic(it)} if revision else set()
+        entries = filter(is_automatic, revision.flow if revision else ())
+        automatic = {it["id"] for it in entries if with_typed or not it.get("clientid")}
         if revision is None or not automatic:
             return None
         flow, _, environment, _ = self._flow(revision, copy.id, copy.device)
         flow, sandbox = self._controller.confine(revision, flow)
         sessions = (it for it in flow if it["id"] in automatic and not it["cleansession"])
-        brokers = [it for it in sessions if it["clientid"] not in shared_ids]
+        keyed = {(copy.id, it["clientid"], it.get("broker"), it.get("port")): it for it in sessions}
+        brokers = [it for key, it in keyed.items() if key not in known and key[1] not in shared_ids]
+        known.update(keyed)
         settings = [it for it in flow if it["type"] in ("tab", "global-config", "tls-config")]
         order = {
             "name": copy.id,
