@@ -89,7 +89,7 @@ MIGRATIONS = (
     Migration(1, "predict", {"input_column": "", "error_column": "", "probabilities": False}),
     Migration(1, "read api", {"allowPartial": False}),
     Migration(1, "read table", {"table": "", "range": ""}),
-    Migration(2, "read table", {"mergedOnce": []}, _failing_on_misfits),
+    Migration(2, "read table", {"mergedOnce": [], "runIn": ""}, _failing_on_misfits),
     Migration(
         1,
         "report",
