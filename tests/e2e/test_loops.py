@@ -77,11 +77,16 @@ def test_a_folder_becomes_a_loop_whose_failed_item_is_repeated(lab: Lab, page: P
 
 
 SWEEP = """import time
+import pandas as pd
 from vgd_kernel import Flow
+
+def slow(n):
+    time.sleep(0.02)
+    return pd.DataFrame({"m": [n]})
 
 flow = Flow("sweep")
 flow.for_each(alpha=[1, 2], id="each").notebook("fit.ipynb", id="fit").collect()
-flow.for_each(n=range(205), id="many").pipe(lambda n: time.sleep(0.02) or [{"m": n}]).collect()
+flow.for_each(n=range(205), id="many").pipe(slow).collect()
 flow"""
 
 
@@ -102,6 +107,7 @@ def test_an_item_opens_its_notebook_and_many_items_are_counted(lab: Lab, page: P
     expect(find("items-many").locator("[data-item]")).to_have_count(200)
     find("items-each").get_by_role("button", name="Item 2: done").click()
     expect(find("items-each")).to_contain_text("alpha=2")
+    assert find("stage").bounding_box()["height"] > 150
     picture(page, "loop-many")
     find("item-copy-fit").click()
     expect(page.get_by_text("alpha is 2")).to_be_visible()
