@@ -15,6 +15,7 @@ from vgd_kernel.engine.state.acknowledgements import PENDING
 from vgd_kernel.engine.state.change_tracker import LOGS
 from vgd_kernel.features.deployments.cli import confirmation
 from vgd_kernel.features.deployments.consents import ConsentError, Harm, require_consent
+from vgd_kernel.features.deployments.control import handover
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
@@ -141,7 +142,8 @@ async def test_questions_stay_with_their_node_when_generated_ids_shift(site):
 
 
 @pytest.mark.exhaustive
-async def test_pending_messages_follow_a_node_whose_id_has_shifted(site):
+@pytest.mark.parametrize("is_late", [False, True], ids=["before the deploy", "during it"])
+async def test_pending_messages_follow_a_node_whose_id_has_shifted(site, monkeypatch, is_late):
     def flow(*bodies):
         flow = Flow()
         start = flow.inject(name="start")
@@ -155,9 +157,25 @@ async def test_pending_messages_follow_a_node_whose_id_has_shifted(site):
     gate = site.folder / "gate"
     slow = "slow", f"while not os.path.exists({str(gate)!r}): await asyncio.sleep(0.01)"
     await site.deploy(flow(slow))
-    await site.service.send("f", "start", {"payload": 1})
-    states = site.store[StateTable]
-    await until(lambda: (LOGS, PENDING) in states.scopes("f"))
+    states, loop, original = (
+        site.store[StateTable],
+        asyncio.get_running_loop(),
+        handover._readdressed,
+    )
+
+    async def send():
+        await site.service.send("f", "start", {"payload": 1})
+        await until(lambda: (LOGS, PENDING) in states.scopes("f"))
+
+    def read_and_then_send(*args):
+        monkeypatch.setattr(handover, "_readdressed", original)
+        yield from original(*args)
+        asyncio.run_coroutine_threadsafe(send(), loop).result()
+
+    if is_late:
+        monkeypatch.setattr(handover, "_readdressed", read_and_then_send)
+    else:
+        await send()
     await site.deploy(flow(("quick", "pass"), slow))
     gate.touch()
     await until(lambda: site.service.journal("f").read("debug"))

@@ -21,7 +21,7 @@ IMPLIED: tuple[Consent, ...] = ("replace", "dead-letter")
 """The consents of a program that names its deployment, and cannot be asked. It gets warnings."""
 
 _ALTERNATIVES = {
-    "replace": "Deploy under another name. ",
+    "replace": "Deploy under another name, with --name or deploy(NAME). ",
     "all-messages": "Deploy without a canary. ",
     "discard-context": 'Use the "judged" rollout to keep them. ',
 }

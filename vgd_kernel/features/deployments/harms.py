@@ -90,6 +90,8 @@ async def discarded_work(
     if shifted:
         fixed = await asyncio.to_thread(_fixed_state, states, copies, reports)
         fixed.update(outbox_nodes if controller.outboxes(old.deployment) else ())
+        if any(c.device and x["redelivers"] for c, x in zip(copies, reports, strict=True)):
+            fixed.update(shifted)  # any of them may have an unfinished message by then
         if stuck := sorted(shifted.keys() & fixed):
             raise DeploymentStateError(
                 f"Nothing was changed. The generated IDs of nodes have shifted ({listed(stuck)}), "

@@ -57,10 +57,12 @@ async def hand_over(
         return plan
 
     plan = await read_plan()
-    if plan.transfers and not has_canary:
+    # An update in place would deliver unfinished messages by their old IDs, stored or not.
+    tracking = {c.id for c in copies if moves.shifted and await _redelivers(controller, c)}
+    if (plan.transfers or tracking) and not has_canary:
         stopped: set[str] = set()
-        while not plan.replicas <= stopped:  # a replica may store more as it stops
-            stopped |= plan.replicas
+        while not plan.replicas | tracking <= stopped:  # a replica may store more as it stops
+            stopped |= plan.replicas | tracking
             await controller.post(Suspend(tuple(sorted(stopped)))).wait()
             await controller.post(Suspend(())).wait()  # by then, the stop orders have been sent
             plan = await read_plan()
@@ -119,6 +121,16 @@ def _moves(
         return None
     counts = {part.name: part.placement.replicas for part in parts}
     return StateMoves(Layout(before, counts), Layout(after, row.replicas), shifted)
+
+
+async def _redelivers(controller: Controller, copy: Copy) -> bool:
+    """Return whether a running replica may give restarted nodes their unfinished messages."""
+    if copy.device or (link := controller.links.get(copy.address)) is None:
+        return False
+    with contextlib.suppress(VgdError, TimeoutError):
+        request = link.request("ask", name=copy.id, question="run.waiting", args={})
+        return bool((await asyncio.wait_for(request, SAVE_LIMIT_S))["redelivers"])
+    return True
 
 
 async def _save(controller: Controller, copy: Copy) -> list[StateKey]:
