@@ -62,6 +62,10 @@ _JSON_WRITERS = frozenset(
 )
 
 
+MIN_GROUP = 8
+"""The number of messages that are prepared after one has failed."""
+
+
 class Handler:
     """A running sql node. The first message opens its database."""
 
@@ -120,6 +124,7 @@ class Handler:
 
         self._has_failed = False
         self._logged: set[str] = set()
+        self._group_limit: int | None = None
         self._shown_count = -1
         self._schema: int | None = None
         self._stored_types: Mapping[str, str] = {}
@@ -186,11 +191,17 @@ class Handler:
 
     async def _run_each(self, msgs: Sequence[Message]) -> Sequence[Outcome]:
         """Return the outcomes of the first messages, at least one. The others have not run."""
+        msgs = msgs[: self._group_limit]
         group = list(takewhile(self.can_join, msgs)) if self.is_grouping and msgs[1:] else []
+        outcomes: Sequence[Outcome]
         try:
-            return await self._run_in_folder(group or msgs[:1])
+            outcomes = await self._run_in_folder(group or msgs[:1])
         except Exception as error:  # noqa: BLE001 - reported with its message
-            return [error]
+            outcomes = [error]
+        # A bad row ends its group, whose rest was prepared in vain. So many would take ever longer.
+        has_failed = any(isinstance(each, Exception) for each in outcomes[-1:])
+        self._group_limit = max(MIN_GROUP, 2 * len(outcomes)) if has_failed else None
+        return outcomes
 
     async def _transact(self, msgs: Sequence[Message]) -> list[Result]:
         """Run a batch or a sequence, which fails as a whole."""
