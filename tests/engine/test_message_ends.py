@@ -153,3 +153,11 @@ def test_a_failure_on_a_side_branch_leaves_the_response_alone(post):
     request.delay(0.05).change(payload="fine").http_response()
     with flow.run():
         assert post(0).text == "fine"
+
+
+def test_a_catch_node_that_only_logs_does_not_keep_the_caller_waiting(post):
+    flow = Flow()
+    webhook(flow).python(code=FAILS).http_response()
+    flow.catch().debug()
+    with flow.run():
+        assert post(0).status_code == 500

@@ -9,11 +9,11 @@ stores ``msg.res``, so a message that reaches one is forgotten and its caller wa
 Ports are observed only while a message is followed, and none is followed unless it can reach
 such an end. Other flows pay one lookup for each call, and nothing for a hop.
 
-An HTTP request also ends, with the status 500, at an error that nothing handles.
+An HTTP request also ends, with the status 500, at an error that nothing answers.
 """
 
 import asyncio
-from collections.abc import Callable, Container, Sequence
+from collections.abc import Callable, Container, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
 from itertools import chain
@@ -191,23 +191,33 @@ class MessageEnds:
         if self._trails:  # a catch node may respond
             self.forget(str(msg.get("_msgid")))
         response, reports = msg.get("res"), self._components.reports
-        if is_caught or not isinstance(response, HttpResponse) or response.is_answered:
+        if not isinstance(response, HttpResponse) or response.is_answered:
             return
         # an outbox sends its message again, and a graph reports the failure of its step
         is_handled = msg is reports.routing.receipts.kept or author in reports.failing
         is_exempt = not self._components.custody.is_available and self._suits_node_red()
+        is_handled = is_handled or (is_caught and self._may_catch_respond(id))
         if not (is_handled or is_exempt or self._is_beside_response(id)):
             # the node may send the message all the same, or a caller may catch the error
             self._components.custody.after_handled(partial(_answer_failure, response))
 
+    def _types_from(self, starts: Iterable[str]) -> set[str]:
+        nodes = self._components.plan.nodes
+        later = reachable(starts, lambda id: chain(*nodes[id].wires))
+        return {nodes[id].builtin_type for id in later}
+
+    def _may_catch_respond(self, id: str) -> bool:
+        """Return False if a node leads to a response, and no catch node does."""
+        nodes = self._components.plan.nodes
+        if id not in nodes or "http response" not in self._types_from([id]):
+            return True
+        catches = [id for id, plan in nodes.items() if plan.builtin_type == "catch"]
+        ways = {"http response", "wire out", "link out", "link call"}
+        return not ways.isdisjoint(self._types_from(catches))
+
     def _is_beside_response(self, id: str) -> bool:
         """Return whether a node is on a side branch, so that its failure keeps nobody waiting."""
-        plan = self._components.plan
-
-        def types_from(starts: Sequence[str]) -> set[str]:
-            later = reachable(starts, lambda id: chain(*plan.nodes[id].wires))
-            return {plan.nodes[id].builtin_type for id in later}
-
+        plan, types_from = self._components.plan, self._types_from
         if id not in plan.nodes or types_from([id]) & {"http response", "wire out"}:
             return False
         return "http response" in types_from(reachable([id], lambda id: plan.senders.get(id, ())))

@@ -90,7 +90,7 @@ class QuestionPage:
         user = visitor.user or self._login
         if user:
             self._on_answer(question, user)
-        who = user or f"A visitor at {visitor.address}"
+        who = user or ("The owner" if visitor.is_owner else f"A visitor at {visitor.address}")
         self._ctx.log(f"{who} answered {answer!r:.200} to {question.text!r:.200}.")
         await self._ctx.answer_question(question.id, answer)
         return {"answer": redact(answer)}

@@ -48,7 +48,10 @@ class Visitor:
 
     Attributes:
         user: The visitor's name at the server or hub; empty if it is unknown.
+        is_owner: The visitor has the owner's account or link.
     """
+
+    is_owner = False
 
     def __init__(self, address: str, receive: Receive, send: Send, user: str = "") -> None:
         self.address = address
@@ -172,6 +175,7 @@ class PageApp:
 
     async def _visit(self, request: Request, receive: Receive, send: Send) -> None:
         visitor = Visitor(request.address, receive, send, self._access.user_of(request))
+        visitor.is_owner = request.is_from_owner
         try:
             await send({"type": "websocket.accept"})
             if await self._log_in(request, visitor):
