@@ -58,6 +58,7 @@ FEATURE = Feature(
         "routes.report_page",
         "run_history.graph",
         "run_history.indexing",
+        "run_history.items",
         "run_history.pandas_steps",
         "run_history.records",
         "run_history.retry",

@@ -141,10 +141,10 @@ def chosen_items(loop: str, numbers: int | Iterable[int], count: int) -> Chosen:
     Raises:
         FlowError: There is none, or one is not that of an item.
     """
-    given = list(numbers) if isinstance(numbers, Iterable) else [numbers]
+    given: list[Any] = list(numbers) if isinstance(numbers, Iterable) else [numbers]
     for number in given or [None]:
         is_integer = hasattr(number, "__index__") and not isinstance(number, bool)
-        if not is_integer or not 0 <= operator.index(number) < count:  # type: ignore[arg-type]  # it is checked
+        if not is_integer or not 0 <= operator.index(number) < count:
             raise FlowError(
                 f"There is no item {number!r}. Give the numbers of rows of items(), from 0."
             )

@@ -94,7 +94,8 @@ def _line(loop: str, item: KeptItem) -> bytes:
         results = "null"
     values = to_jsonable(dict(item.record.values))
     record = replace(item.record, label=redact(item.record.label), values=values, data=None)
-    facts = asdict(replace(item, record=record, results=None)) | {"loop": loop}
+    facts = asdict(replace(item, record=record, results=None))
+    facts["loop"] = loop
     del facts["record"]["data"]  # only a canvas has it
     # The line break comes first, because a killed process may have left half a line.
     return f"\n{json.dumps(facts)}\t{results}".encode()
@@ -113,4 +114,5 @@ def _read(file: Path) -> Iterator[KeptItem]:
         del facts["loop"]
         with suppress(ValueError):
             results = lossless.read(json.loads(text))
-            yield KeptItem(**facts | {"record": ItemRecord(**facts["record"]), "results": results})
+            facts.update(record=ItemRecord(**facts["record"]), results=results)
+            yield KeptItem(**facts)

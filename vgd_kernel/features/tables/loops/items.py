@@ -80,7 +80,7 @@ def of_table(frame: pd.DataFrame, by: Sequence[str]) -> Items:
     rows = _rows(frame[keys].take([int(group[0]) for group in groups]))
 
     def group(at: int) -> pd.DataFrame:
-        return frame.iloc[groups[at]]
+        return frame.take(groups[at])
 
     return Items(keys, rows, [*map(_label, rows)], lambda at: {"payload": group(at)}, False, group)
 
