@@ -109,7 +109,12 @@ class Design:
             put(front, 2 * row + 1, 1, formula)
             if self.has_side:
                 put(sheet, first + 2 * row, right + 2, formula)
+        closing = "{S}{A}{l}" if len(self.samples) > 1 else "{S}{A}{f}"
+        put(front, 5, 2, closing)
+        if self.top > 2:
+            put(sheet, 1, self.left + 1, closing)
         if self.gap is not None:
+            put(front, 6, 2, "{S}{A}{t}")  # it may look as if the cell above were filled down
             sheet.cell(total, self.left, "Total")
             put(sheet, total, self.left + 1, "SUM({amounts})")
             put(sheet, total + 1, self.left + 1, "{A}{t}*0.2")

@@ -243,7 +243,8 @@ def series_in_rows(book, data, front):
 @pytest.mark.parametrize(
     ("change", "count", "cause"),
     [
-        (lambda _, x, __: x.write("B5", "=B2+B3+B4"), 5, "Data!B5 reads each sample row"),
+        (lambda _, x, __: x.write("B5", "=B2+B3+B4"), 5, "Data!B5 reads sample rows one by"),
+        (lambda _, __, x: x.write("A1", "=Data!B4-Data!B3"), 5, "Front!A1 reads sample rows one"),
         (lambda _, __, x: x.write("A1", "=SUM(Data!B3:B4)"), 5, "Front!A1 reads only the last"),
         (lambda _, __, x: x.write("A1", "=SUM(Data:Front!B2:B4)"), 5, "Front!A1 reads several"),
         (lambda _, __, x: x.write("A1", "=Data!B2)"), 5, "Front!A1 has a formula that cannot"),

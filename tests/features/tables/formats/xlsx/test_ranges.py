@@ -59,10 +59,10 @@ def chart_sources(name="out.xlsx"):
 
 FITTED = [
     "=SUM(Data!B4:B{0})", "=SUM('Data'!$B$3:$B${0})", '=VLOOKUP("<&",Data!A4:C{0},2,0)',
-    "=SUM(data!4:{0})", "=SUMPRODUCT(Data!B4:B{0},Data!C4:C{0})",
+    "=SUM(data!4:{0})", "=SUMPRODUCT(Data!B4:B{0},Data!C4:C{0})", "=Data!B{0}",
 ]  # fmt: skip
 UNTOUCHED = [
-    "=Data!B4", "=Data!B5", "=SUM(Data!B:B)", "=SUM(Data!B4:B999)", "=COUNTA(Data!A3:C3)",
+    "=Data!B4", "=SUM(Data!B:B)", "=SUM(Data!B4:B999)", "=COUNTA(Data!A3:C3)",
     "=SUM(Data!G4:G5)", "=SUM(More!B4:B5)", "=SUM(B4:B5)", '="Data!B4:B5"', "=SUM([1]Data!B4:B5)",
 ]  # fmt: skip
 
@@ -101,6 +101,14 @@ def test_running_ranges_on_another_sheet_stay_without_a_warning():
     save(change=lambda _, front, *__: front.write_column("A1", running))
     assert fill(9) == []
     assert column() == running
+
+
+def test_a_list_of_the_sample_rows_keeps_its_last_row_with_a_warning():
+    listed = ["=Data!B4", "=Data!B5"]
+    save(change=lambda _, front, *__: front.write_column("A1", listed))
+    (warning,) = fill(9)
+    assert "the formulas down to Front!A2" in warning
+    assert column() == listed
 
 
 def test_a_shared_formula_is_fitted_unless_it_runs_down():

@@ -226,9 +226,10 @@ class _Fitter:
         columns = samples._replace(bottom=LAST_ROW)
         if (moves[1] and is_in_table) or not box.overlaps(columns if moves[1] else samples):
             return same
-        reaches_end = box.bottom >= extent.end
+        reaches_end, is_listed = box.bottom >= extent.end, False
         if moves[1]:
-            self._series[formula.cells.sheet, formula.cells.left, *box[:2]][box.bottom] = formula
+            series = self._series[formula.cells.sheet, formula.cells.left, *box[:2]]
+            series[box.bottom], is_listed = formula, box.bottom - 1 in series
         elif reaches_end and (moves[0] or self._grows(formula, reference, box, samples)):
             if box.top > samples.top and box.bottom == extent.end and not moves[0]:
                 problem = f"reads only the last sample rows, {text}."
@@ -236,7 +237,7 @@ class _Fitter:
             _refuse_short_array(formula, samples)
             return top, bottom
         is_one_row = box.top == box.bottom
-        if is_one_row and samples.top < box.top == extent.end and below.contains(formula.cells):
+        if is_one_row and samples.top < box.top == extent.end and not is_listed:
             return extent.last, extent.last  # such as a closing balance
         if extent.moved_left and box.top > extent.last:
             problem = f"reads {text}, but the table has fewer rows."
@@ -270,9 +271,9 @@ class _Fitter:
         """Raise `RefusalError` for a formula such as ``B2+B3+B4``, which would miss new rows."""
         for cell in cells:
             if (extent := self._extents.get(cell.sheet)) and cell.top == extent.end != extent.last:
-                above = {cell._replace(top=x, bottom=x) for x in range(extent.top + 1, extent.end)}
-                if above and above <= cells and extent.samples(cell.sheet).overlaps(cell):
-                    raise unfit(formula.label, f"reads each sample row by itself. {_ALL_SAMPLES}")
+                above = cell._replace(top=cell.top - 1, bottom=cell.top - 1)
+                if above in cells and extent.samples(cell.sheet).overlaps(above):
+                    raise unfit(formula.label, f"reads sample rows one by one. {_ALL_SAMPLES}")
 
     def warnings(self) -> list[str]:
         """Return the warnings about what has two readings, once all formulas are fitted."""
