@@ -117,6 +117,13 @@ def test_the_message_names_the_workbook_and_a_job_keeps_a_copy(folder):
     assert notes[-2:] == ["Check the data", "• row 3 <is> odd"]
 
 
+def test_a_long_note_has_room_for_its_lines_on_the_printed_page(folder):
+    pages({"workbook": "notes", "text": "Read this first. " * 10}, {"a": {}}, {"a": SALES})
+    sheet = openpyxl.load_workbook(folder / "notes.xlsx")["Notes"]
+    assert sheet.column_dimensions["A"].width < 70
+    assert sheet.row_dimensions[3].height >= 45
+
+
 def test_values_keep_their_types_and_text_stays_text():
     cells = {
         "=A1": ['=HYPERLINK("http://example.org")', "#N/A", "<r>007</r>", "{=1}"],

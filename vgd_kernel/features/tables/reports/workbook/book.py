@@ -6,6 +6,7 @@ import contextlib
 import io
 import re
 import tempfile
+import textwrap
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from html import unescape
@@ -53,6 +54,7 @@ _SHORT_ROWS = 15
 """A table with more rows has its charts beside it, since they would be out of sight below."""
 
 _ROW_PIXELS = 20
+_MAX_ROW_PIXELS = 545
 _PORTRAIT_CHARACTERS = 110
 _NAME_LENGTH = 31
 _HEADER_LENGTH = 250
@@ -204,7 +206,7 @@ class _ReportBook:
         writer = self._writer
         style = NumberStyle(self._node.decimal, self._formats)
         with self._new_sheet(name) as sheet:
-            sheet.set_column(0, 0, MAX_WIDTH if numbers else _PORTRAIT_CHARACTERS)
+            sheet.set_column(0, 0, MAX_WIDTH)  # no scaling fits one column that exceeds a page
             sheet.set_column(1, 1, 24)
             sheet.hide_gridlines(2)
             sheet.write_string(0, 0, self._title, writer.format(bold=True, font_size=16))
@@ -217,7 +219,10 @@ class _ReportBook:
                     writer.write_cell(sheet, row, at, cell, format)
             for row, line in enumerate(lines, len(numbers) + 2 + bool(numbers)):
                 text = writer.text(line)[:EXCEL_CHARACTERS]
-                sheet.write_string(row, 0, text, writer.format(text_wrap=True))
+                # LibreOffice does not fit the row to its text
+                height = _ROW_PIXELS * len(textwrap.wrap(text, MAX_WIDTH))
+                sheet.set_row_pixels(row, min(height, _MAX_ROW_PIXELS))
+                sheet.write_string(row, 0, text, writer.format(text_wrap=True, valign="top"))
 
     @contextlib.contextmanager
     def _new_sheet(self, title: str) -> Iterator[Any]:
