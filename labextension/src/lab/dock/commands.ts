@@ -131,9 +131,12 @@ export function addDocking(services: Services, restorer: ILayoutRestorer | null)
   app.commands.addCommand(SAVE_NOTEBOOK, {
     label: 'Save Notebook of Docked Canvas',
     describedBy: { args: NO_ARGUMENTS },
-    execute: () => {
+    execute: async () => {
       const context = currentDock()?.notebook.context;
-      if (context && !context.model.collaborative) SaveQueue.of(context).again();
+      if (!context) return;
+      SaveQueue.of(context);
+      await context.save();
+      if (!context.isDisposed) await context.createCheckpoint();
     }
   });
   app.commands.addKeyBinding({
