@@ -38,8 +38,11 @@ def code_of(page: Page) -> str:
 
 
 def save(page: Page) -> None:
-    """Press Ctrl+S, wherever the focus is, and wait until JupyterLab has saved."""
-    with page.expect_console_message(lambda message: message.text == "saved by key"):
+    """Press Ctrl+S, wherever the focus is, and wait until JupyterLab has made a checkpoint."""
+    with (
+        page.expect_console_message(lambda message: message.text == "saved by key"),
+        page.expect_response(lambda answer: "/checkpoints" in answer.url and answer.status == 201),
+    ):
         page.keyboard.press("ControlOrMeta+s")
 
 
@@ -47,6 +50,12 @@ def report_saves(page: Page) -> None:
     page.evaluate("""() => window.jupyterapp.commands.commandExecuted.connect((_, command) => {
         if (/:save/.test(command.id)) command.result.then(() => console.log('saved by key'));
     })""")
+    # JupyterLab may take a simultaneous save by the collaboration server for a conflict.
+    page.evaluate("""() => new MutationObserver(() => {
+        const buttons = [...document.querySelectorAll('.jp-Dialog button')];
+        const overwrite = buttons.find(button => button.textContent === 'Overwrite');
+        if (overwrite) setTimeout(() => overwrite.click());
+    }).observe(document.body, { childList: true })""")
 
 
 def test_a_remedy_becomes_code(lab: Lab, page: Page) -> None:
@@ -70,7 +79,7 @@ flow"""
 def test_a_join_starts_from_its_column_and_a_reload_hides_no_change(lab: Lab, page: Page) -> None:
     (lab.root / "grid-items.csv").write_text("SKU,Status\nP1,new\nP2,old\nP3,new\n")
     user, find = open_orders(page, lab, "grid-orders"), page.get_by_test_id
-    expect(page.get_by_role("gridcell", name="1,500.5")).to_be_visible()
+    expect(page.get_by_role("gridcell", name="1,500.50")).to_be_visible()
 
     # 1. The join starts from the clicked column, and ignores the common one.
     listed(page, "grid-items.csv").hover()
@@ -91,6 +100,11 @@ def test_a_join_starts_from_its_column_and_a_reload_hides_no_change(lab: Lab, pa
     expect(find("highlighted-nodes")).to_have_text("1 without a match")
     picture(page, "commands-counts")
     assert 'on={"Item": "SKU"}' in code_of(page)
+    find("highlighted-nodes").click()
+    expect(find("data-size")).to_contain_text("1 row ×")
+    report_saves(page)
+    save(page)
+    assert "SKU" in (lab.root / ".ipynb_checkpoints/grid-orders-checkpoint.ipynb").read_text()
 
     # 2. After a reload, the canvas still says that the code has changed.
     page.evaluate(f"{FIRST_CELL}.updateSource(0, 0, '1\\n')")
@@ -240,6 +254,8 @@ def test_save_undo_and_redo_work_after_every_command_of_the_canvas(lab: Lab, pag
         elif call("isToggled", command) != was_on:
             call("execute", command)
 
+    expect(editor.get_by_test_id("tool-run")).to_be_enabled(timeout=120_000)
+    expect(editor.get_by_text("Loading node types")).to_have_count(0)
     editor.get_by_test_id("node-a").click()
     press("ArrowDown")  # an edit to undo after the commands that make none
     try_commands()

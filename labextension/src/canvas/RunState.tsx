@@ -18,7 +18,7 @@ export function useWarnedNodes(): Entry[] {
 
 /** The highlights of a finished run's statuses, since their nodes may be out of view. */
 function Highlights(): JSX.Element | null {
-  const { live, store, actions } = useEditor();
+  const { live, store, actions, ui } = useEditor();
   const verdict = useLive(live, view => view.verdict(), 'state');
   const highlightOf = ({ id }: Entry): string | undefined => live.node(id).status?.highlight;
   const [first, ...others] = store.getSnapshot().entries.filter(highlightOf);
@@ -31,6 +31,7 @@ function Highlights(): JSX.Element | null {
       data-testid="highlighted-nodes"
       onClick={() => {
         actions.goTo(first.id);
+        ui.set({ showsUnmatched: true });
       }}
     >
       {highlightOf(first)}
@@ -39,7 +40,7 @@ function Highlights(): JSX.Element | null {
   );
 }
 
-/** The buttons that count a run's problems. Without a tab bar, they lie over the stage. */
+/** The buttons that count a run's problems. Without a tab bar, they have a line below the stage. */
 export function RunCounts(): JSX.Element {
   const { live, ui, actions, store, palette } = useEditor();
   const errors = useErrorCount();

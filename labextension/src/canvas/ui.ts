@@ -96,6 +96,8 @@ export interface UiState {
   /** `hidden`: until a node that has data is selected. */
   readonly dataPanel: 'hidden' | 'open' | 'collapsed';
   readonly rows: RowsRequest | null;
+  /** Asks the data panel to switch to its Unmatched tab, if the node has one. */
+  readonly showsUnmatched: boolean;
   /** The host's panel that shows the data in place of the editor's own. */
   readonly tablePanel: HTMLElement | null;
   /** A form shows its preview in that panel. */
@@ -148,6 +150,7 @@ export function useUi(initial: Partial<UiState>): Ui {
     paletteOpen: true,
     dataPanel: 'hidden',
     rows: null,
+    showsUnmatched: false,
     tablePanel: null,
     isPreviewing: false,
     minimap: false,

@@ -99,7 +99,12 @@ export function DataPanel({ graph }: { readonly graph: Graph }): JSX.Element | n
   const warnings = useWarnings(data ? ownWarnings(data.outputs[0]?.messages.at(-1), data) : [], {
     node
   });
-  const { set } = ui;
+  const { set, showsUnmatched } = ui;
+  useEffect(() => {
+    if (!showsUnmatched) return;
+    setChosen('unmatched');
+    set({ showsUnmatched: false });
+  }, [showsUnmatched, set]);
   const appears = isWaiting && isNode && (data !== null || table.isStep);
   const disappears = isOwn && isOpen && data === null && reason === '' && !table.isStep;
 

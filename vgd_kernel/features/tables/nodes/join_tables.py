@@ -152,8 +152,8 @@ class JoinTables(TableStep):
         form={
             "right": hint(widget="sender"),
             "keys": hint(when=_MATCHES),
-            "keys.column": hint(widget="column", empty="all common columns", half=True),
-            "keys.other": hint(widget="column", table="right", empty="the same name", half=True),
+            "keys.column": hint(widget="column", empty="all common columns"),
+            "keys.other": hint(widget="column", table="right", empty="the same name"),
             "how": hint(
                 labels={
                     "left": "All rows from the first table (left join)",

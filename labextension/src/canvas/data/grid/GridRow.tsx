@@ -60,6 +60,7 @@ export function GridRow(props: GridRowProps): JSX.Element {
             aria-selected={selected ? isIn(selected, placed.place) : false}
             {...attributes}
             data-missing={typeof cell === 'string' ? undefined : ''}
+            data-zero={isAligned && lacksCent(text, placed) ? '' : undefined}
             data-changed={before === null ? undefined : ''}
             title={typeof cell === 'string' ? (cell.length > 12 ? cell : undefined) : cell[0]}
             style={{ ...attributes.style, ...(isAligned && alignment(text, placed)) }}
@@ -76,6 +77,11 @@ export function GridRow(props: GridRowProps): JSX.Element {
       })}
     </div>
   );
+}
+
+/** Among amounts with two decimals, 6,000.0 is drawn as 6,000.00. */
+function lacksCent(text: string, { column, fraction }: PlacedColumn): boolean {
+  return column.has_separators === true && fraction === '.00'.length && /\.\d$/.test(text);
 }
 
 /** Indents a number so that its decimal point is below the others. Its text stays as it is. */
