@@ -455,8 +455,8 @@ class _SharedMethods:
     def for_each(
         self, /, *by: str | Column | Sequence[str | Column] | Mapping[str, Any] | DataFrame,
         values: Mapping[str, Any] | Sequence[Mapping[str, Any]] | DataFrame | None = None,
-        at_once: int = 1, run_in: Literal["thread", "process"] = "thread", reuse: bool = False,
-        s3_key_id: str | None = None, s3_secret: str | None = None,
+        at_once: int = 1, run_in: Literal["thread", "process", "dask"] = "thread",
+        reuse: bool = False, s3_key_id: str | None = None, s3_secret: str | None = None,
         step_wait_for_inputs: bool | None = None, step_retries: int | None = None,
         step_retry_delay_s: float | str | timedelta | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
@@ -469,13 +469,14 @@ class _SharedMethods:
         """
     def for_each_file(
         self, /, path: StrPath = "", *, endpoint: str = "", region: str = "",
-        own_keys: bool = False, at_once: int = 1, run_in: Literal["thread", "process"] = "thread",
-        reuse: bool = False, s3_key_id: str | None = None, s3_secret: str | None = None,
-        description: str | None = None, disabled: bool | None = None,
-        wait_for_inputs: bool | None = None, retries: int | None = None,
-        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        own_keys: bool = False, at_once: int = 1,
+        run_in: Literal["thread", "process", "dask"] = "thread", reuse: bool = False,
+        s3_key_id: str | None = None, s3_secret: str | None = None, description: str | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Runs the steps after it once for each file of a folder or a pattern.
 
@@ -957,12 +958,13 @@ class _SharedMethods:
         quoted: bool = True, on_misfit: Literal["warn", "fail"] = "fail", at_start: bool = True,
         file_column: str = "", join_columns: bool = False, na_values: Sequence[str] | None = None,
         merged_once: Sequence[str] | None = None, headers: Mapping[str, str] | None = None,
-        token_header: str = "", s3_key_id: str | None = None, s3_secret: str | None = None,
-        token: str | None = None, description: str | None = None, disabled: bool | None = None,
-        wait_for_inputs: bool | None = None, retries: int | None = None,
-        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        token_header: str = "", run_in: Literal["", "dask"] = "", s3_key_id: str | None = None,
+        s3_secret: str | None = None, token: str | None = None, description: str | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Reads a table from CSV, Excel, Parquet, Feather, JSON, JSON Lines or SQLite.
 

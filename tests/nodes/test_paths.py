@@ -18,6 +18,7 @@ PATH_FIELDS = {
     ("evaluate", "file"): {},
     ("file", "filename"): {"filenameType": "str"},
     ("file in", "filename"): {"filenameType": "str"},
+    ("for each", "path"): {"over": "files"},
     ("load", "path"): {},
     ("mcp server", "folder"): {"command": "true"},
     ("notebook", "notebook"): {},
@@ -52,6 +53,7 @@ OTHER_FIELDS = {
     ("watch", "recursive"), ("websocket-client", "path"), ("websocket-listener", "path"),
     ("form", "url"), ("report", "url"), ("read api", "records"), ("read api", "cursor_path"),
     ("read api", "has_more_path"), ("read api", "next_path"), ("read api", "total_path"),
+    ("for each", "reuse"), ("read table", "run_in"),
 }  # fmt: skip
 """Fields that only sound like it."""
 

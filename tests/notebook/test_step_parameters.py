@@ -41,7 +41,7 @@ def test_after_wires_every_output_and_makes_the_node_wait():
 
 def test_every_type_with_an_input_has_the_parameters():
     for name, type in method_names(installed(), Flow, chained=False).items():
-        signature = signature_in(installed(), type)
+        signature = signature_in(installed(), type, name)
         declared = inspect.signature(getattr(Flow, name)).parameters
         assert len(signature.step_names) == (3 if signature.cls.spec.inputs else 0), name
         assert declared.keys() >= {*signature.step_names.values()}, name

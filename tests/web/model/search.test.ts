@@ -30,7 +30,7 @@ it.each([
   ['e-mail', 'send email'],
   ['slack', 'notify'],
   ['teams', 'notify'],
-  ['loop', 'split'],
+  ['loop', 'for each'],
   ['sticky note', 'comment'],
   ['sticky no', 'comment'],
   ['sandbox', 'sandbox'],

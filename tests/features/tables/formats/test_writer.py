@@ -30,10 +30,10 @@ def test_a_partition_key_warns_only_if_it_becomes_another_kind_of_value(dtype, c
     assert len(warnings_of(years, tmp_path / "out", partition_by=("a",))) == count
 
 
-@pytest.mark.parametrize(("text", "count"), [("7", 0), ("3.1", 0), ("n/a", 0), ("3.10", 1)])
-def test_text_in_a_numeric_sqlite_column_warns_only_if_it_changes(text, count, tmp_path):
+@pytest.mark.parametrize("text", ["7", "3.1", "n/a"])  # test_sqlite.py has those that would change
+def test_text_that_a_numeric_sqlite_column_keeps_gets_no_warning(text, tmp_path):
     warnings_of([1], tmp_path / "t.sqlite")
-    assert len(warnings_of([text], tmp_path / "t.sqlite", appends=True)) == count
+    assert not warnings_of([text], tmp_path / "t.sqlite", appends=True)
 
 
 @pytest.mark.parametrize("old", [None, "UTC"])

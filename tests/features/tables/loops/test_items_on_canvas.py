@@ -1,6 +1,5 @@
 """The tables of a loop's items in the data panel, and the preview of its first item in forms."""
 
-import asyncio
 from pathlib import Path
 
 import pandas as pd
@@ -28,7 +27,7 @@ class Canvas:
 
     def ask(self, question, /, **args):
         answer = self.backend.questions.answer(question, args)
-        return asyncio.run_coroutine_threadsafe(answer, engine_loop().loop).result()
+        return engine_loop().wait(answer, timeout_s=None)
 
     def cells(self, node, side="outputs"):
         ref = self.ask("data.node", node=node)[side][0]["messages"][-1]["ref"]

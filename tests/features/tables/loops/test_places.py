@@ -6,14 +6,17 @@ import pandas as pd
 import pytest
 
 import vgd_kernel as vgd
-from vgd_kernel import Flow, col
+from vgd_kernel import Flow, col, equipment
 from vgd_kernel.features.serving import replicas
 from vgd_kernel.model.errors import RunFailedError
 
 pytestmark = pytest.mark.usefixtures("in_empty_folder")
 
 
-def test_the_threads_of_a_loop_share_one_model(monkeypatch):
+def test_the_threads_of_a_loop_share_one_model(monkeypatch, tmp_path):
+    # The cached services of this process may have another test's models.
+    monkeypatch.setenv("VGD_STATE_DIR", str(tmp_path / "state"))
+    monkeypatch.setattr("vgd_kernel.app.runtime_services", equipment.runtime_services.__wrapped__)
     loads, load = [], replicas.load
     Path("double.py").write_text("def predict(row):\n    return 2 * row['n']\n")
     vgd.ModelRegistry().add("double.py", "double", function="predict")

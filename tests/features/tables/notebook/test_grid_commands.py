@@ -1,6 +1,5 @@
 """What the grid's commands learn from the data: a column's notation, and the keys of a join."""
 
-import asyncio
 from pathlib import Path
 
 import pandas as pd
@@ -21,7 +20,7 @@ def folder(tmp_path, monkeypatch):
 def ask(flow, question, **args):
     args["flow"] = list(flow.by_id().values())
     answer = CanvasBackend(flow, lambda frame: None).questions.answer(question, args)
-    return asyncio.run_coroutine_threadsafe(answer, engine_loop().loop).result()
+    return engine_loop().wait(answer, timeout_s=None)
 
 
 def read(cells, other="x", **settings):

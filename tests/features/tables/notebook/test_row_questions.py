@@ -1,6 +1,5 @@
 """The data panel's dropped, unmatched, changed and traced rows, as a canvas asks for them."""
 
-import asyncio
 from pathlib import Path
 
 import pandas as pd
@@ -29,7 +28,7 @@ class Panel:
 
     def ask(self, question, /, **args):
         answer = self.backend.questions.answer(question, args)
-        return asyncio.run_coroutine_threadsafe(answer, engine_loop().loop).result()
+        return engine_loop().wait(answer, timeout_s=None)
 
     def ref(self, node, side="outputs"):
         return self.ask("data.node", node=node)[side][0]["messages"][-1]["ref"]

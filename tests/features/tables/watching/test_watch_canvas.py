@@ -1,6 +1,5 @@
 """The live canvas of a watched kernel, and its data panel."""
 
-import asyncio
 from pathlib import Path
 
 import pytest
@@ -35,7 +34,7 @@ class Notebook:
         if variable:
             args["node"] = self.node(variable)["id"]
         answer = self.canvas._questions.answer(question, args)
-        return asyncio.run_coroutine_threadsafe(answer, engine_loop().loop).result()
+        return engine_loop().wait(answer, timeout_s=None)
 
     def ref(self, variable, side="outputs"):
         return self.ask("data.node", variable)[side][0]["messages"][0]["ref"]
