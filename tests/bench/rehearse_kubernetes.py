@@ -59,7 +59,8 @@ def chart_before(folder: Path) -> Path:
     definition = yaml.safe_load((chart / "definition.yaml").read_text())
     spec = definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]
     del spec["x-kubernetes-validations"]
-    spec["properties"] = {k: spec["properties"][k] for k in ("nodes", "connections", "replicas")}
+    fields = ("nodes", "connections", "replicas", "public")
+    spec["properties"] = {name: spec["properties"][name] for name in fields}
     (chart / "definition.yaml").write_text(yaml.safe_dump(definition))
     return chart
 
@@ -163,7 +164,7 @@ class Rehearsal:
         with server(self.plane) as api:
             entries = api.get("deployments/hello/revisions/1").json()["flow"][:-1]
         text = json.dumps(entries).replace("'hello'", "$env('WORD')")
-        self.plane.apply(resource("hello", flowFrom=FILE, secrets=SECRET))
+        self.plane.apply(resource("hello", flowFrom=FILE, secrets=SECRET, public=True))
         status_when(self.plane, "hello", "SecretNotFound")
         wait_until(lambda: "1 keeps running" in ready(self.plane, "hello")["message"], "revision 1")
         assert self.ask(0)[0] == "hello"
