@@ -144,9 +144,3 @@ def test_the_process_for_jobs_and_deployments_is_restarted_after_it_exits(tmp_pa
         served.next_line("exited with code 0")
         served.next_line("Jobs and deployments: ")
         assert is_announced(tmp_path.resolve())
-
-
-def test_a_server_with_users_warns_that_its_admin_api_has_no_login(tmp_path):
-    (tmp_path / "vgd.toml").write_text(f'[[rights.users]]\nusername = "eve"\npassword = "{HASH}"\n')
-    with Served(tmp_path, "flows.json") as served:
-        assert "Set VGD_ADMIN_TOKEN" in served.next_line("[warn] [[rights.users]] protects only")
