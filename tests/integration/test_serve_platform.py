@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 import psutil
 import pytest
 from patience import PATIENCE_S
-from servers import TOKEN, Served, always_up
+from servers import TOKEN, always_up
 from websockets.sync.client import connect
 
 from vgd_kernel.cli.main import main
