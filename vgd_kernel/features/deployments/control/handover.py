@@ -89,8 +89,9 @@ def _readdressed(
     for copy in (copy for copy in copies if shifted and not copy.device):
         values = {}
         for key, data in states.read(copy.id, LOGS).items():
-            saved = read_state({key: data}) if key[1] == PENDING else None
-            for piece in saved["logs"][PENDING] if saved else ():
+            if key[1] != PENDING or not (saved := read_state({key: data})):
+                continue
+            for piece in saved["logs"][PENDING]:
                 if id := shifted.get(piece.get("node")):
                     try:
                         values[key] = encode_context(piece | {"node": id})

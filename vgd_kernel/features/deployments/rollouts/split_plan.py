@@ -141,8 +141,9 @@ def _is_stateful(entry: Entry) -> bool:
 def _sets_context(entry: Entry) -> bool:
     rules = entry.get("rules") if has_type(entry, "change") else None
     targets = [entry.get("fieldType")]  # of a template
-    for rule in rules if isinstance(rules, list) else ():
-        targets += [rule.get("pt"), rule.get("tot") if rule.get("t") == "move" else None]
+    if isinstance(rules, list):
+        for rule in rules:
+            targets += [rule.get("pt"), rule.get("tot") if rule.get("t") == "move" else None]
     code = f"{entry.get('func', '')}\n{entry.get('code', '')}"
     return "flow" in targets or "global" in targets or bool(_SETS_CONTEXT.search(code))
 

@@ -43,8 +43,9 @@ class JobItems(KeptItems):
         own, record, runs = _file(self._folder, loop), read_record(self._folder), []
         own.parent.mkdir(parents=True, exist_ok=True)
         origins = set(record.get("origins", ()) if self.is_continued else ())
-        pattern = f"*/{HISTORY}/{ITEMS}/{own.name}"
-        for file in self._folder.parent.glob(pattern) if origins or reuses else ():
+        if not (origins or reuses):
+            return {}
+        for file in self._folder.parent.glob(f"*/{HISTORY}/{ITEMS}/{own.name}"):
             other = read_record(file.parents[2])
             is_same_work = not origins.isdisjoint(other.get("origins", ()))
             if is_same_work or (reuses and other.get("target") == record.get("target")):

@@ -70,10 +70,10 @@ class Repeats:
     def find(self, body: Body, inherited: Message, *, reuses: bool) -> dict[int, KeptItem]:
         """Return the earlier items that stand, by their positions now. It blocks."""
         self._describe(body, inherited)
-        found = self._kept.take(self._ctx.id, self._identities, reuses=reuses)
+        earlier = self._kept.take(self._ctx.id, self._identities, reuses=reuses)
         has_effects = self._kept.continues(self._ctx.id) and bool(self._lasting_steps())
         standing = {}
-        for at, item in enumerate(found):
+        for at, item in enumerate(earlier):
             if item is None or at in self.chosen or item.results is None:
                 continue
             if item.record.state == "failed" and not self.chosen:
