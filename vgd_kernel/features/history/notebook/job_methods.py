@@ -1,5 +1,7 @@
 """The history of a job's runs, as methods of `Job`."""
 
+from __future__ import annotations
+
 from collections.abc import Iterable
 from functools import partial
 from typing import TYPE_CHECKING, Any
