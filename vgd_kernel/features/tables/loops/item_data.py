@@ -5,10 +5,12 @@ import time
 from collections import defaultdict, deque
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.reporting.errors import error_text
+from vgd_kernel.features.tables.steps.file_rows import FileRead, note_file_read, read_of
 from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.message import Message, as_given
 from vgd_kernel.services.inspection.node_data import (
@@ -21,9 +23,10 @@ from vgd_kernel.services.inspection.node_data import (
 from vgd_kernel.services.inspection.recorder import NO_WIRE, Recorder, Tap
 from vgd_kernel.services.inspection.snapshots import Snapshot
 from vgd_kernel.toolkit.telemetry.events import Displayed, Event
+from vgd_kernel.toolkit.values.row_numbers import jumps_of
 
-FIRST_ITEMS = 10
-"""The number of items whose data is retained even if they succeed."""
+FIRST_ITEMS = 200
+"""The number of items whose data is retained even if they succeed: all that a canvas draws."""
 
 MAX_BYTES = 128 * 2**20
 """The limit for all items of a loop. Those that succeed get half of it at most."""
@@ -41,18 +44,39 @@ class ItemData:
 
     def __reduce__(self) -> tuple[Any, ...]:
         """Leave out what cannot pass between processes, so that it does not fail the item."""
-        try:
-            data = pickle.dumps({id: replace(x, plan=None) for id, x in self.nodes.items()})
-        except Exception:  # noqa: BLE001 - whatever a value raises that cannot be pickled
-            data = pickle.dumps({})
-        return _unpickled, (data, self.size_bytes)
+        nodes = {
+            id: data if _pickled(data.plan) else replace(data, plan=None)
+            for id, data in self.nodes.items()
+        }
+        reads = [  # a trace finds the lines of a file with them
+            (id, message.msg, _portable(read))
+            for id, data in nodes.items()
+            for port in data.outputs
+            for message in port.messages
+            if (read := read_of(id, message.msg))
+        ]
+        return _unpickled, (_pickled((nodes, reads)), self.size_bytes)
+
+
+def _portable(read: FileRead) -> FileRead:
+    return read._replace(list_files=partial(tuple, [x[0] for x in read.stamps]), again=None)
+
+
+def _pickled(value: object) -> bytes:
+    try:
+        return pickle.dumps(value)
+    except Exception:  # noqa: BLE001 - whatever a value raises that cannot be pickled
+        return b""
 
 
 def _unpickled(data: bytes, size_bytes: int) -> ItemData:
     try:
-        return ItemData(pickle.loads(data), size_bytes)  # noqa: S301 - it is part of a pickled outcome
+        nodes, reads = pickle.loads(data)  # noqa: S301 - it is part of a pickled outcome
     except Exception:  # noqa: BLE001 - a value's class may exist only where the item ran
         return ItemData({}, 0)
+    for read in reads:
+        note_file_read(*read)
+    return ItemData(nodes, size_bytes)
 
 
 class ItemRecorder:
@@ -107,7 +131,9 @@ class ItemRecorder:
         count, last = len(msgs) + (records[-1][0].number if records else 0), msgs[-_PORT_MESSAGES:]
         for number, msg in enumerate(last, count - len(last) + 1):
             copy = Snapshot(as_given(msg), _MESSAGE_BYTES)
-            message = RetainedMessage(copy.msg, number, time.time(), copy.omitted, copy.is_shared)
+            message = RetainedMessage(
+                copy.msg, number, time.time(), copy.omitted, copy.is_shared, jumps_of(tap.id, msg)
+            )
             records.append((message, copy.size_bytes))
 
     def failed(
