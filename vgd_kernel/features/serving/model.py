@@ -82,6 +82,9 @@ class Predictions(Protocol):
             shipped: The versions that the server sent with a deployment, if any.
         """
 
+    def shipment(self, model: str, version: int) -> dict[str, Any]:
+        """Return the ``shipped`` that names the versions in use, if any; reads the disk."""
+
     def connect(self, ctx: Context, model: str, url: str, token: str) -> Predicting:
         """Return a model of the service at an address."""
 

@@ -10,6 +10,7 @@ from weakref import WeakValueDictionary
 import msgspec
 
 from vgd_kernel.features.serving.batching import Capacity
+from vgd_kernel.features.serving.errors import UnknownModelError
 from vgd_kernel.features.serving.model import Predicting, Where
 from vgd_kernel.features.serving.predictor import Catalog, Predictor
 from vgd_kernel.features.serving.registry import Registry
@@ -19,7 +20,7 @@ from vgd_kernel.features.serving.replicas import (
     SharedReplica,
     ThreadReplica,
 )
-from vgd_kernel.features.serving.shipping import Shipment, receive
+from vgd_kernel.features.serving.shipping import Shipment, receive, shipment_of
 from vgd_kernel.features.serving.versions import Traffic, Version
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
@@ -57,6 +58,13 @@ class RegisteredModels:
         predictor = Predictor(model, catalog, start, Capacity(), partial(ctx.log, level="warn"))
         ctx.on_close(predictor.close)
         return predictor
+
+    def shipment(self, model: str, version: int) -> dict[str, Any]:
+        try:
+            shipment = shipment_of(self._registry, model, version, None, "")
+        except UnknownModelError:  # the node reports it, unless a variable names the model
+            return {}
+        return dict(msgspec.json.decode(msgspec.json.encode(shipment or {})))
 
     def connect(self, ctx: Context, model: str, url: str, token: str) -> Predicting:
         from vgd_kernel.features.serving.remote import RemoteModel

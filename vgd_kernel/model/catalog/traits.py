@@ -5,12 +5,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 if TYPE_CHECKING:
-    from vgd_kernel.model.node import NodeSpec, Role
+    from vgd_kernel.model.node import FindService, NodeSpec, Role
 
 PUBLIC_TRAITS = ("defers_done", "knows_senders", "may_not_match", "outlasts_batches", "passes_once")
 """The traits that packages can rely on. The others are for built-in types, and may change."""
@@ -119,6 +119,11 @@ class Traits:
     def serves_many_items(self) -> bool:
         """Whether it keeps running between items, because it loads code or a model at its start."""
         return False
+
+    @staticmethod
+    def version_fields(entry: Mapping[str, Any], service: FindService) -> Mapping[str, Any]:
+        """Return fields that identify the model that an entry uses now, for a loop; it blocks."""
+        return {}
 
     @property
     def has_budget(self) -> bool:
@@ -232,7 +237,7 @@ for _name in TRAITS:
 TypeTrait = Literal[
     "branch_names", "check_note", "comparisons", "copies_table", "is_query", "is_silent",
     "knows_senders", "may_name_columns", "missing_setting", "reads_markdown", "reports_load",
-    "starts_traces", "takes_deferred", "writes",
+    "starts_traces", "takes_deferred", "version_fields", "writes",
 ]  # fmt: skip
 """The traits that are looked up on a class."""
 

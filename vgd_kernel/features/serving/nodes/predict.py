@@ -144,6 +144,15 @@ class Predict(NodeWithCredentials):
     def serves_many_items(self) -> bool:
         return True
 
+    @staticmethod
+    def version_fields(entry: Mapping[str, Any], service: FindService) -> Mapping[str, Any]:
+        if entry.get("shipped") or entry.get("run_in") == "service":
+            return {}
+        name, version = str(entry.get("model", "")).strip(), str(entry.get("version") or 0)
+        if not version.isdecimal():  # a variable
+            return {}
+        return {"shipped": service(Predictions).shipment(name, int(version))}
+
     @property
     def is_idempotent(self) -> bool:
         return True

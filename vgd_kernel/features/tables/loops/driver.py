@@ -18,6 +18,7 @@ from vgd_kernel.features.tables.loops.results import result_table
 from vgd_kernel.features.tables.loops.writes import check_writes
 from vgd_kernel.features.tables.steps.table import counted
 from vgd_kernel.model import Context, Message
+from vgd_kernel.model.catalog.traits import declares
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import READ_FROM, RUN_IDS, SHARED_KEYS, clone
 from vgd_kernel.toolkit.runtime.items import (
@@ -87,7 +88,7 @@ class Round:
         self._shared_writers = check_writes(
             steps, self.items, loop.variable, self._ctx.time(), at_once=node.at_once
         )
-        body = self._with_bucket(await loop.body())
+        body = await asyncio.to_thread(self._with_versions, self._with_bucket(await loop.body()))
         inherited = {
             key: value
             for key, value in msg.items()
@@ -143,6 +144,15 @@ class Round:
             return is_reader and not any(map(entry.get, _S3_FIELDS))
 
         return replace(body, entries=[x | access if reads_item(x) else x for x in body.entries])
+
+    def _with_versions(self, body: Body) -> Body:
+        """Name the models by content, so that no worker or earlier result has used another one."""
+        entries = list(body.entries)
+        for at, entry in enumerate(entries):
+            kind = self._loop.run.registry.get(entry["type"])
+            if kind and declares(kind, "version_fields"):
+                entries[at] = {**entry, **kind.version_fields(entry, self._ctx.service)}
+        return replace(body, entries=entries)
 
     async def _work(self, place: Place, waiting: Iterator[int], inherited: Message) -> None:
         for at in waiting:
