@@ -1,7 +1,7 @@
 """The side of a child process that runs a loop's items; `places.OwnProcess` sends the requests."""
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from importlib import import_module
 from pathlib import Path
@@ -13,12 +13,15 @@ from vgd_kernel.engine.loops import Body, Lane, Outcome, RunningLoop, Task
 from vgd_kernel.equipment import runtime_services, with_dataset_log
 from vgd_kernel.model import Node, installed
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.flow import strings_in
 from vgd_kernel.services.run_record import APPENDS_VARIABLE
 from vgd_kernel.settings import whole_environment
 from vgd_kernel.toolkit.runtime.append_log import AppendLog
 from vgd_kernel.toolkit.runtime.folders import current
 from vgd_kernel.toolkit.security.confinement import TRUSTED, Policy
+from vgd_kernel.toolkit.security.redaction import as_typed, conceal, note_references
 from vgd_kernel.toolkit.telemetry.events import Event
+from vgd_kernel.toolkit.values.serialize import to_unredacted
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,6 +32,8 @@ class Order:
         types: The body's node types that the run's own process has defined.
         snapshot: A copy of the run's context.
         appends: The settings of the job's `AppendLog`; None outside of jobs.
+        secrets: Those in the body and its variables, which that process must mask too.
+        typed_fields: The references to secrets that a field was typed with, by its value.
     """
 
     body: Body
@@ -38,6 +43,8 @@ class Order:
     types: tuple[type[Node], ...]
     snapshot: Mapping[str, Any]
     appends: Mapping[str, bool] | None
+    secrets: Sequence[str]
+    typed_fields: Mapping[str, str]
 
     @classmethod
     def of(cls, loop: RunningLoop, body: Body) -> Self:
@@ -58,6 +65,8 @@ class Order:
         used = {type(config) for config in configs}
         log: Any = options.services.get(AppendLog)
         is_job = log is not None and log.is_job
+        parameters = dict(loop.batch.parameters) if loop.batch else {}
+        texts = set(strings_in([*body.entries, dict(options.environment), parameters]))
         return cls(
             body,
             options.name,
@@ -66,6 +75,8 @@ class Order:
             tuple(each for each in run.registry.added.values() if each in used),
             run.snapshot() | {"states": {}, "entries": {}},
             {"is_strict": log.is_strict, "is_nested": log.is_nested} if is_job else None,
+            [secret for text in texts for secret in to_unredacted(text)[1]],
+            {text: typed for text in texts if (typed := as_typed(text)) != text},
         )
 
 
@@ -73,6 +84,10 @@ class ProcessLane:
     """A lane with its own event loop and services. Its methods block."""
 
     def __init__(self, order: Order) -> None:
+        for secret in order.secrets:
+            conceal(secret)
+        for text, typed in order.typed_fields.items():
+            note_references(text, typed)
         registry = installed().copy()
         for each in order.types:
             registry.add(each, replace=True)
