@@ -109,5 +109,8 @@ def test_an_item_opens_its_notebook_and_many_items_are_counted(lab: Lab, page: P
     expect(find("items-each")).to_contain_text("alpha=2")
     assert find("stage").bounding_box()["height"] > 150
     picture(page, "loop-many")
+    set_theme(page, "Dark")
+    picture(page, "loop-many-dark")
+    set_theme(page, "Light")
     find("item-copy-fit").click()
     expect(page.get_by_text("alpha is 2")).to_be_visible()
