@@ -43,20 +43,23 @@ from figures import Measure
 TARGETS = "Workers, devices and the mesh"
 WATCHING = "Watching pandas"
 EVERYDAY = "Everyday jobs with tables"
-OWN_RUNS = {"everyday": EVERYDAY, "targets": TARGETS, "watching": WATCHING}
+LOOPS = "Loops"
+OWN_RUNS = {
+    "everyday": EVERYDAY,
+    "loops": LOOPS,
+    "targets": TARGETS,
+    "watching": WATCHING,
+}
 """The sections that can be measured without the others, by the key of their stored run."""
 
 SECTIONS: dict[str, dict[str, Measure]] = {
     "Flows beside Node-RED": nodered.parts.PARTS,
     "Fixed costs": cost.command.PARTS,
     "Tables": (
-        tables.notebook.PARTS
-        | tables.command.PARTS
-        | tables.tracing.PARTS
-        | tables.workbook.PARTS
-        | tables.loops.PARTS
+        tables.notebook.PARTS | tables.command.PARTS | tables.tracing.PARTS | tables.workbook.PARTS
     ),
     EVERYDAY: tables.everyday.PARTS,
+    LOOPS: tables.loops.PARTS,
     WATCHING: tables.watching.PARTS,
     "Databases": sql.command.PARTS,
     "Language models": ai.command.PARTS | assistant.command.PARTS,

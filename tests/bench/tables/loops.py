@@ -64,6 +64,9 @@ def loop_rows(repetitions: int, /, *, quick: bool) -> list[Row]:
     The loop's own cost is that of a whole run whose only step sets one value, divided by its items;
     the goal is at most 10 ms, however many there are. Items that read a CSV file, filter it and
     group it are compared with the same loop in pandas. The figures are CPU time.
+
+    Profile: The steps take about 90% of a whole item. Most of that is their fixed cost for a table
+    of any size, such as detecting the file's format and types, and checking the keys of the groups.
     """
     with tempfile.TemporaryDirectory() as folder:
         return measured_rows(
