@@ -65,7 +65,11 @@ READ_FROM = "_readFrom"
 file. It is internal, so the debug node omits it."""
 
 POSTPONED = "_postponed"
-"""The key with which a node marks an input that is not complete, because it has stored a copy."""
+"""The key with which a node marks an input that is not complete, because an outbox has a copy."""
+
+SERIES = "_series"
+"""The key with which an outbox gives *sql* a series' ID and the message's position in it. After a
+failure, *sql* postpones the rest of that series, so that nothing overtakes the failed message."""
 
 IMMUTABLE = frozenset({str, int, float, bool, bytes, complex, type(None), _Undefined})
 """Types whose values may be shared."""

@@ -39,7 +39,7 @@ from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.context import ContextStore, Scope, Send, Timer
 from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.message import POSTPONED, READ_FROM, Message, clone, clone_value
+from vgd_kernel.model.message import READ_FROM, Message, clone, clone_value
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.registry import entry_name
 from vgd_kernel.toolkit.distribution.placement import placement_of
@@ -155,7 +155,7 @@ class NodeContext(CooperationMixin):
         if reports.completed is not None:
             reports.completed(self._node, msg, None)
         completes = reports.routing.completes
-        if completes and self.id in completes and POSTPONED not in msg:
+        if completes and self.id in completes:
             reports.routing.complete(self._node, msg)
 
     def done_all(self, msgs: Iterable[Message]) -> None:

@@ -14,7 +14,7 @@ from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.planning.compile import Plan
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.message import Message, clone
+from vgd_kernel.model.message import POSTPONED, Message, clone
 from vgd_kernel.model.node import Node
 from vgd_kernel.toolkit.runtime.receipts import Receipt, route_behind
 from vgd_kernel.toolkit.values.deferred import computed
@@ -83,6 +83,8 @@ class Routing:
     def complete(self, node: RunningNode, msg: Message) -> None:
         """Notify the complete nodes that a message was handled."""
         self.receipts.send(node, msg)
+        if POSTPONED in msg:
+            return
         for listener in self.completes.get(node.id, ()):
             completion = clone(msg)
             completion["complete"] = {"source": node.source()}

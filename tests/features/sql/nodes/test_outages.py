@@ -9,6 +9,7 @@ from postgres_server import postgres_server
 from sql_plant import INSERT, Plant
 from waiting import until
 
+from vgd_kernel.features.edge.nodes import outbox as outbox_node
 from vgd_kernel.features.sql.drivers.postgres_driver import PostgresDriver
 from vgd_kernel.features.sql.running import outbox
 from vgd_kernel.services.outboxes import waiting_messages
@@ -188,6 +189,28 @@ async def test_a_message_fails_at_once_if_it_cannot_wait(plant, others, options,
             plant.send([1], **properties)
             await until(lambda: plant.failed or waiting_messages())
             assert (plant.failed, waiting_messages()) == ([1], 0)
+
+
+@pytest.mark.parametrize("fields", [{}, {"query": f"SELECT 1; {INSERT}"}], ids=["one", "script"])
+async def test_an_outbox_node_sends_many_at_a_time_and_none_overtakes(plant, monkeypatch, fields):
+    monkeypatch.setattr(outbox_node, "SERIES_S", PATIENCE_S)
+    monkeypatch.setattr(outbox_node, "backoff_s", lambda *_: 0.05)
+    box = {"id": "box", "type": "outbox", "wires": [["store"]]}
+    sizes, deliver = [], outbox_node.OutboxForwarder._deliver_group
+
+    def measure(self, group):
+        sizes.append(len(group))
+        return deliver(self, group)
+
+    monkeypatch.setattr(outbox_node.OutboxForwarder, "_deliver_group", measure)
+    async with plant.running(box, **fields):
+        plant.send([*range(200), -1, *range(200, 300)], node="box")
+        await until(lambda: len(plant.failed) > 1)
+        assert (plant.rows(), set(plant.failed)) == (list(range(200)), {-1})
+        assert max(sizes) > 10
+        plant.execute("ALTER TABLE readings DROP CONSTRAINT readings_n_check")
+        await until(lambda: plant.received() == 301)
+    assert plant.rows() == [*range(200), -1, *range(200, 300)]
 
 
 async def test_an_answered_request_waits(plant):

@@ -16,7 +16,7 @@ from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import PlatformError, QueueFullError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.message import COPY_ID, copy_id
+from vgd_kernel.model.message import COPY_ID, POSTPONED, SERIES, copy_id
 from vgd_kernel.nodes.storage._files import located
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.toolkit.distribution.wires import WIRE_OUT, Wires
@@ -36,6 +36,8 @@ MAX_WAIT_S = 86_400.0
 """Maximum receipt timeout. Each timeout resends the message to a node that may still hold it."""
 STALLED_S = 5.0
 """Older messages are a backlog. A delivery that takes longer counts as ``stalled_seconds``."""
+MAX_SERIES, SERIES_S = 500, 1.0
+"""A series for an *sql* node doubles up to this length, while each is written within this time."""
 PERMANENT_FAILURES = frozenset({400, 413, 422})
 """HTTP statuses that mean the message is invalid, so a retry would fail too."""
 
@@ -61,6 +63,9 @@ class Outbox(Node):
     last ones) have finished with it without an error. So switches and filters belong before the
     outbox. An HTTP status of 400 or higher is a failure; after 400, 413 and 422, which mean that
     the message itself is invalid, it goes to the catch nodes. For *mqtt out*, QoS 0 is raised to 1.
+
+    An *sql* node that is wired directly to it, and alone, gets up to 500 messages at a time, and
+    still in order: after a failure, it writes none of the later ones.
 
     The file is identified by the name of the flow and the id of this node, on this machine. So give
     flows different names, and pin a deployment to its worker.
@@ -140,6 +145,7 @@ class _Delivery:
     is_waiting: bool = False
     is_hopeless: bool = False
     is_delivered: bool = False
+    is_postponed: bool = False
 
 
 class OutboxForwarder(Forwarder):
@@ -163,6 +169,7 @@ class OutboxForwarder(Forwarder):
         self._dropped = 0  # since the queue was last empty
         self._in_flight: dict[str, _Delivery] = {}
         self._route = Route({}, frozenset())
+        self._series_length = 1
         self._problem = ""
         self._shown: tuple[object, ...] = ()
         self._busy_since_s = self._oldest_s = math.inf
@@ -287,7 +294,9 @@ class OutboxForwarder(Forwarder):
         if delivery is None or (isinstance(mark, Mapping) and self._is_late(mark, delivery)):
             return
         status = self._status_of(receipt)
-        if receipt.error is None and status < 400:
+        if POSTPONED in receipt.msg:
+            delivery.is_postponed = True
+        elif receipt.error is None and status < 400:
             delivery.open[msgid].discard(receipt.node)
             if delivery.open[msgid]:
                 return
@@ -337,12 +346,33 @@ class OutboxForwarder(Forwarder):
         self._show("")
         timer, end_s = self._ctx.every(1.0, self._count_stall), self._ctx.now() + REMOVE_EVERY_S
         try:
-            for first in range(0, len(items), self._at_once):
-                group = [_Delivery(item) for item in items[first : first + self._at_once]]
-                if not await self._deliver_group(group) or self._ctx.now() >= end_s:
+            while group := [_Delivery(item) for item in self._next_group(items)]:
+                items, start_s = items[len(group) :], self._ctx.now()
+                has_worked = await self._deliver_group(group)
+                is_quick = has_worked and self._ctx.now() - start_s < SERIES_S
+                self._series_length = min(2 * self._series_length, MAX_SERIES) if is_quick else 1
+                if not has_worked or self._ctx.now() >= end_s:
                     break
         finally:
             timer.cancel()
+
+    def _next_group(self, items: list[Stored]) -> list[Stored]:
+        """Return the first items that may be in flight together."""
+        if not self._sends_series():
+            return items[: self._at_once]
+        by_id: dict[object, Stored] = {}
+        for item in items[: self._series_length]:
+            msgid = str(self._files.unpack(item.data).get("_msgid"))
+            if by_id.setdefault(msgid, item) is not item:  # `_send` would give it another ID
+                break
+        return list(by_id.values())
+
+    def _sends_series(self) -> bool:
+        """Return whether the only receiver keeps the order of several messages; see `SERIES`."""
+        configs: list[Any] = [config for _, config in self._ctx.receivers(self._ctx.id)]
+        if self._at_once > 1 or [builtin_type(config) for config in configs] != ["sql"]:
+            return False
+        return bool(configs[0].transaction == "message" and not configs[0].table_names())
 
     async def _remove_finished(self) -> None:
         if self._finished and any(
@@ -355,17 +385,19 @@ class OutboxForwarder(Forwarder):
 
     async def _deliver_group(self, group: list[_Delivery]) -> bool:
         """Retry until all are delivered or abandoned. Return whether one attempt sufficed."""
-        failures, timeout_s = 0, self._timeout_s
+        failures, timeout_s, is_whole = 0, self._timeout_s, True
         self._busy_since_s = self._ctx.now()
         while group and not self._was_reset:
             self._find_route()
             if self._route.ends:
-                for delivery in group:
-                    self._send(delivery)
+                series = self._ctx.new_id() if group[1:] and self._sends_series() else ""
+                for position, delivery in enumerate(group):
+                    self._send(delivery, {SERIES: (series, position)} if series else {})
             await self._wait(timeout_s, lambda: not any(it.is_waiting for it in group))  # noqa: B023 - called at once
             if any(it.is_waiting for it in group):
                 timeout_s = backoff_s(1, timeout_s, MAX_WAIT_S)
-            group = [it for it in group if not self._is_settled(it)]
+            is_whole &= not any(it.is_postponed for it in group)
+            group = [it for it in group if not (it.is_postponed or self._is_settled(it))]
             if group:
                 self._show(group[0].error if self._route.ends else "not wired to anything")
                 if failures == FAILURES_BEFORE_WARNING:
@@ -377,7 +409,8 @@ class OutboxForwarder(Forwarder):
                 failures += 1
         self._in_flight.clear()
         self._busy_since_s = math.inf
-        return not failures and not group  # else the rest of the batch may have been dropped
+        # else the rest of the batch may have been dropped, or must wait for postponed ones
+        return is_whole and not failures and not group
 
     def _is_settled(self, delivery: _Delivery) -> bool:
         is_last = delivery.is_hopeless or 0 < self._attempts <= delivery.attempts
@@ -409,9 +442,10 @@ class OutboxForwarder(Forwarder):
         msg["outbox"] = {"number": item.number, "stored": stored_ms, "attempt": delivery.attempts}
         return msg
 
-    def _send(self, delivery: _Delivery) -> None:
+    def _send(self, delivery: _Delivery, properties: Message) -> None:
         delivery.attempts += 1
         msg = self._message(delivery)
+        msg.update(properties)
         msgid = str(msg.get("_msgid") or "")
         if COPY_ID in msg and self._at_once > 1 and copy_id(msg) != msgid:
             # Copies may be in flight together, and a random ID would differ after a restart.
@@ -422,7 +456,7 @@ class OutboxForwarder(Forwarder):
         if not msg.get("qos") and any(it and it.spec.type == "mqtt out" for it in ends):
             msg["qos"] = 1
         delivery.open[msgid] = set(self._route.ends)
-        delivery.is_waiting, delivery.error = True, "no response"
+        delivery.is_waiting, delivery.is_postponed, delivery.error = True, False, "no response"
         self._in_flight[msgid] = delivery
         self._ctx.send(msg)
 

@@ -33,7 +33,7 @@ from vgd_kernel.features.tables.json_columns import notes_in
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError, VgdError
-from vgd_kernel.model.message import POSTPONED, SENDER
+from vgd_kernel.model.message import POSTPONED, SENDER, SERIES
 from vgd_kernel.toolkit.llm.models import EmbeddingChoice, chat_client
 from vgd_kernel.toolkit.python.code_analysis import quoted_paths
 from vgd_kernel.toolkit.runtime.append_log import recorder_of
@@ -125,6 +125,7 @@ class Handler:
         self._has_failed = False
         self._logged: set[str] = set()
         self._group_limit: int | None = None
+        self._failed_series, self._failed_position = "", 0
         self._shown_count = -1
         self._schema: int | None = None
         self._stored_types: Mapping[str, str] = {}
@@ -178,10 +179,21 @@ class Handler:
         return is_one_row(msg.get("payload")) and is_one_row(msg.get("params"))
 
     async def process(self, msgs: Sequence[Message]) -> Sequence[Outcome | None]:
-        return await (self._outbox.run_each(msgs) if self._outbox else self._run_each(msgs))
+        if postponed := [None for _ in takewhile(self._follows_failure, msgs)]:
+            return postponed
+        outcomes = await (self._outbox.run_each(msgs) if self._outbox else self._run_each(msgs))
+        for msg, outcome in zip(msgs, outcomes, strict=False):
+            if isinstance(outcome, Exception) and SERIES in msg and not self._follows_failure(msg):
+                self._failed_series, self._failed_position = msg[SERIES]
+        return outcomes
+
+    def _follows_failure(self, msg: Message) -> bool:
+        series, position = msg.get(SERIES, ("", 0))
+        return bool(series == self._failed_series and position > self._failed_position)
 
     def finish(self, msg: Message, outcome: Outcome | None) -> Message | None:
         msg.pop(SENDER, None)
+        msg.pop(SERIES, None)
         if outcome is None:
             msg[POSTPONED] = True
             return None
