@@ -75,6 +75,24 @@ def test_a_flow_that_cannot_be_split_says_why(new, why):
     assert why in division.note
 
 
+@pytest.mark.parametrize(
+    ("code", "needs_consent"),
+    [
+        ({"code": "store = flow\nstore.set('n', 1)"}, True),
+        ({"code": "global_.get('seen').append(1)"}, True),
+        ({"code": "count(state)"}, True),
+        ({"func": "const {set} = flow; set('n', 1)"}, True),
+        ({"func": "global['set']('n', 1)"}, True),
+        ({"func": "return msg", "finalize": "context.set('n', 1)"}, True),
+        ({"code": "return {'payload': msg['overflow'] + msg['flow_rate']}"}, False),
+    ],
+)
+def test_code_that_names_a_context_needs_consent(code, needs_consent):
+    work = {"type": "function" if "func" in code else "python", **code}
+    harms = split(revision(flow(work=work)), key="topic").harms()
+    assert [harm.consent for harm in harms] == ["discard-context"] * needs_consent
+
+
 def test_what_belongs_to_one_machine_does_not_run_twice():
     assert '"work" is tied to one machine' in split(revision(flow()), pinned={"main"}).note
 

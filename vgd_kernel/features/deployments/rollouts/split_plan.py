@@ -13,6 +13,7 @@ from vgd_kernel.features.deployments.partition_map import is_answering, with_end
 from vgd_kernel.features.deployments.partitions import Cut, cut
 from vgd_kernel.features.deployments.shifted_ids import shifted_ids
 from vgd_kernel.features.deployments.store.deployments import Revision
+from vgd_kernel.model.catalog.community import Guest
 from vgd_kernel.model.document.expand import LISTENERS, expand
 from vgd_kernel.model.document.wiring import is_node, wires_of
 from vgd_kernel.model.errors import NodeConfigError
@@ -32,10 +33,8 @@ _STATEFUL = frozenset(
 _OWN_CONTEXT = re.compile(r"\b(?:context|state)\s*(?:\.\s*\w|\[)")
 """Matches the use of node state in the code of a function or python node."""
 
-_SETS_CONTEXT = re.compile(
-    r"\b(?:flow|global_?)\s*\.\s*set\b|\b(?:context|state)\s*(?:\.\s*(?!get\b|keys\b)\w|\[)"
-)
-"""Matches code that may change a context or a node's state."""
+_CONTEXT_NAMES = frozenset({"context", "flow", "global", "global_", "state"})
+"""The names by which the code of a function or python node reaches a context or its state."""
 
 STATE_STAYS = (
     "State does not move with a key: the canary starts with a copy of the contexts, and its "
@@ -51,7 +50,7 @@ class SplitPlan:
         sources: The IDs of the nodes after which it is split; empty if the flow cannot be split.
         key: The ``msg`` property that selects the revision; empty for round-robin.
         note: Why it cannot be split, or a caveat of splitting it.
-        writer: A node of the canary that changes a context, as messages name it; or empty.
+        writer: A node of the canary that may change a context, as messages name it; or empty.
     """
 
     sources: tuple[str, ...] = ()
@@ -63,7 +62,7 @@ class SplitPlan:
         if not self.sources:
             text = f"This canary takes all messages at once. {self.note}"
             return [Harm("all-messages", text)]
-        text = f"The changes that {self.writer} makes to a context in this canary are discarded"
+        text = f"Any changes that {self.writer} makes to a context in this canary are discarded"
         return [Harm("discard-context", f"{text}, even if it passes.")] if self.writer else []
 
 
@@ -110,7 +109,9 @@ def plan_split(
         reasons.append("the flow has no wired source, such as an inject or mqtt in node")
     if reasons:
         return SplitPlan(note=f"Switched in place: {reasons[0]}.")
-    writer = next((mention(entry) for entry in flows[1].values() if _sets_context(entry)), "")
+    writer = next(
+        (mention(entry) for entry in flows[1].values() if _may_set_context(entry, registry)), ""
+    )
     return SplitPlan(tuple(sorted(sources[1])), key, STATE_STAYS if stateful else "", writer)
 
 
@@ -138,14 +139,35 @@ def _is_stateful(entry: Entry) -> bool:
     return has_type(entry, *_STATEFUL) or bool(contexts_of(entry) or _OWN_CONTEXT.search(code))
 
 
-def _sets_context(entry: Entry) -> bool:
+def may_have_state(entry: Entry) -> bool:
+    return has_type(entry, *_STATEFUL, *_CONVERSING) or _names_context(entry)
+
+
+def converses(entry: Entry) -> bool:
+    return has_type(entry, *_CONVERSING)
+
+
+def _names_context(entry: Entry) -> bool:
+    """Return whether a node's code names a context, whatever it then does with it.
+
+    An alias starts with such a name, and even a value that is only read can be changed in place.
+    """
+    code = " ".join(
+        str(entry.get(field, "")) for field in ("func", "code", "initialize", "finalize")
+    )
+    words = "".join(char if char.isalnum() or char == "_" else " " for char in code).split()
+    return not _CONTEXT_NAMES.isdisjoint(words)
+
+
+def _may_set_context(entry: Entry, registry: Registry) -> bool:
     rules = entry.get("rules") if has_type(entry, "change") else None
     targets = [entry.get("fieldType")]  # of a template
     if isinstance(rules, list):
         for rule in rules:
             targets += [rule.get("pt"), rule.get("tot") if rule.get("t") == "move" else None]
-    code = f"{entry.get('func', '')}\n{entry.get('code', '')}"
-    return "flow" in targets or "global" in targets or bool(_SETS_CONTEXT.search(code))
+    kind = registry.get(entry["type"])
+    is_foreign = kind is not None and issubclass(kind, Guest)  # its code is unknown
+    return "flow" in targets or "global" in targets or is_foreign or _names_context(entry)
 
 
 def _unlike_placements(before: Cut, after: Cut, sources: set[str]) -> Iterator[str]:
@@ -183,7 +205,7 @@ def _single_nodes(new: Revision, nodes: Mapping[str, Entry], sources: set[str]) 
         listens = (entry["type"], entry.get("beserver")) == ("tcp out", "server") or (
             entry["type"] == "udp out" and entry.get("outport")
         )
-        if has_type(entry, *_CONVERSING):
+        if converses(entry):
             yield f"{mention(entry)} holds open conversations, which belong to one replica"
         elif is_answering(entry) or listens:
             yield f"{mention(entry)} uses connections that only one revision can have"
