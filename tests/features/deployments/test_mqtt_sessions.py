@@ -74,6 +74,10 @@ async def test_a_session_outlasts_a_stop_and_a_notebook_and_ends_with_its_deploy
         await service.put("stopped", typed.entries())
         await until(lambda: connected("running") and connected("stopped") == {"typed"})
         (generated,) = connected("running")
+        await service.scale("running", "main", 2)
+        await until(lambda: len(connected("running")) == 2)
+        (surplus,) = connected("running") - {generated}
+        await service.scale("running", "main", 1)
         await service.put("edited", subscriber(port).entries())
         await until(lambda: connected("edited"))
         (earlier,) = connected("edited")
@@ -90,3 +94,4 @@ async def test_a_session_outlasts_a_stop_and_a_notebook_and_ends_with_its_deploy
         for name, client_id in (("stopped", "typed"), ("running", generated), ("edited", earlier)):
             await service.remove(name)
             assert not await has_stored_session(port, client_id)
+        assert not await has_stored_session(port, surplus)

@@ -313,12 +313,17 @@ class Orders:
         copies = [(it, it.runs or item.revision) for it in item.copies.values()] if item else []
         revisions = await asyncio.to_thread(self._with_other_brokers, name)
         endings, known = [], set[tuple[object, ...]]()
+        machines = {partition_of(it.id): it.last_machine for it, _ in copies if it.part}
         for copy, last in copies:
+            # a replica that was scaled away has no machine; one that remains reaches its brokers
+            machine = copy.last_machine
+            if not (copy.part or machine):
+                machine = machines.get(partition_of(copy.id), "")
             for number in (last, *(each for each in revisions if each != last)):
                 with contextlib.suppress(VgdError):  # its part or a secret is gone
                     ending = partial(self._ending, copy, number, shared_ids, known)
                     if order := await asyncio.to_thread(ending, with_typed=number == last):
-                        endings.append(partial(self._end_sessions, copy.last_machine, order))
+                        endings.append(partial(self._end_sessions, machine, order))
         return lambda: asyncio.gather(*(end() for end in endings))
 
     def _with_other_brokers(self, name: str) -> list[int]:
