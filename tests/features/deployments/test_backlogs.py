@@ -8,6 +8,7 @@ import pytest_asyncio
 from servers import settings_of
 from waiting import until
 
+from vgd_kernel import Flow
 from vgd_kernel.app import Platform
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.deployments.control import backlogs as book
@@ -16,6 +17,7 @@ from vgd_kernel.features.deployments.worker.worker import host_flows
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.features.monitoring.series.levels import flow_levels
 from vgd_kernel.model import installed
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.exhaustive]
 
@@ -177,6 +179,40 @@ async def test_the_messages_of_a_removed_wire_go_to_the_dead_letter_queue(plant)
     for each in dead:
         await quarantine.send("line", each["id"])
     assert await plant.arrived() == list(range(5))
+
+
+@pytest.mark.parametrize("is_removed", [False, True])
+async def test_a_log_stays_with_its_nodes_when_their_generated_ids_shift(plant, is_removed):
+    async def deploy(*names, unwired=""):
+        flow = Flow()
+        for name in names:
+            source = flow.inject(name=name).template(name)
+            file = flow.add("file", filename=str(plant.folder / name), filenameType="str")
+            file.set(vgd={"placement": {"labels": {"site": "center"}}})
+            if name != unwired:
+                flow.connect(source, file)
+        await plant.service.put("two", flow.entries(), placement=Placement(labels={"site": "edge"}))
+
+    def waits(count):
+        return until(lambda: plant.service.controller.backlogs.logged("two") == count)
+
+    def is_running():
+        return any(it["state"] == "running" for it in plant.service.describe("two")["partitions"])
+
+    await deploy("pay")
+    await until(is_running)
+    await plant.service.send("two", "pay", {})
+    await waits(1)
+    await deploy("mail", "pay", unwired="pay" if is_removed else "")
+    await plant.join("c", "center")
+    await until(lambda: plant.service.describe("two")["state"] == "running")
+    await waits(0)
+    quarantine = plant.platform.healing.quarantine
+    dead = await quarantine.messages("two")
+    assert [each["node"] for each in dead] == ["file-2"] * is_removed
+    await quarantine.send_all("two")
+    await until(lambda: (plant.folder / "pay").exists())
+    assert not (plant.folder / "mail").exists()
 
 
 async def test_a_stopped_deployment_keeps_its_messages_and_a_removed_one_does_not(plant):

@@ -190,7 +190,46 @@ async def test_shifted_ids_are_refused_if_state_on_devices_could_not_follow(site
         await site.deploy(asking("Known", "Pay"))
 
 
-async def test_a_dead_letter_follows_a_node_whose_id_has_shifted(site):
+@pytest.mark.exhaustive
+async def test_shifted_ids_are_refused_if_devices_could_have_state_by_a_rollback(site):
+    await site.deploy(asking("Pay"), placement=Placement(labels={"site": "far"}, each=True))
+    with pytest.raises(DeploymentStateError, match=r"have shifted \(ask-a-person\)"):
+        await site.deploy(asking("Known", "Pay"))
+
+
+@pytest.mark.exhaustive
+async def test_an_outbox_stays_with_its_node_through_a_shift_and_a_rollback(site):
+    def flow(*names):
+        flow = Flow()
+        for name in names:
+            gate = f"open({str(site.folder / name)!r}).close()"
+            code = f"def handle(msg):\n    {gate}\n    return msg"
+            flow.inject(name=name).outbox().python(code, name=f"{name} gate").debug(name=f"{name}2")
+        return flow
+
+    def delivered():
+        return {(it.node, it.body["value"]) for it in site.service.journal("f").read("debug")}
+
+    async def store(name):
+        await site.service.send("f", name, {"payload": name})
+        await until(lambda: str(site.folder / name) in str(site.service.journal("f").read("log")))
+
+    await site.deploy(flow("pay"))
+    await store("pay")
+    await site.deploy(flow("mail", "pay"))
+    await store("mail")
+    await site.service.rollback("f", 1)
+    await site.running()
+    (site.folder / "pay").touch()
+    await until(delivered)
+    (site.folder / "mail").touch()
+    await site.service.rollback("f", 2)
+    await until(lambda: len(delivered()) == 2)
+    assert delivered() == {("pay2", "pay"), ("mail2", "mail")}
+
+
+@pytest.mark.parametrize("is_old", [False, pytest.param(True, marks=pytest.mark.exhaustive)])
+async def test_a_dead_letter_follows_a_node_whose_id_has_shifted(site, is_old):
     def flow(**codes):
         flow = Flow()
         for name, code in codes.items():
@@ -202,6 +241,12 @@ async def test_a_dead_letter_follows_a_node_whose_id_has_shifted(site):
     await site.service.send("f", "pay", {"payload": 1})
     await until(lambda: "KeyError" in str(site.service.journal("f").read("log")))
     await queues.collect("f")
+    if is_old:  # earlier versions did not store the revision
+        tables = site.store[HealingTables]
+        (letter,) = tables.messages("f")
+        await queues.drop("f", letter.pop("id"))
+        del letter["revision"]
+        tables.add_messages("f", [letter])
     await site.deploy(flow(other="return msg", pay="return {**msg}"))
     assert [each["node"] for each in await queues.messages("f")] == ["python-2"]
     assert await queues.send_all("f", "python-2") == {"resent": 1, "skipped": 0}
@@ -267,8 +312,8 @@ async def test_a_canary_needs_consent_to_take_all_messages_or_to_lose_its_contex
     assert list(await site.refusal(asking("Pay"), rollout=CANARY)) == ["all-messages"]
     counting = step("flow.set('n', 1)")
     assert list(await site.refusal(counting, rollout=CANARY)) == ["discard-context"]
-    reading = step("return {'payload': flow.get('n')}").entries()
-    assert (await site.service.put("f", reading, rollout=CANARY, confirm=()))["rollout"]
+    edited = step("return {'payload': 1}").entries()
+    assert (await site.service.put("f", edited, rollout=CANARY, confirm=()))["rollout"]
 
 
 @pytest.mark.parametrize(("reply", "expected"), [("y\n", [[], ["rejected"]]), ("\n", [[]])])

@@ -3,7 +3,7 @@
 import pytest
 
 from vgd_kernel import Flow
-from vgd_kernel.features.deployments.shifted_ids import shifted_ids
+from vgd_kernel.features.deployments.shifted_ids import shifted_ids, stable_ids
 
 
 def branches(*steps):
@@ -38,6 +38,15 @@ A, B = ("/a", 5), ("/b", 10)
 )  # fmt: skip
 def test_a_node_is_found_under_its_new_id(old, new, expected):
     assert shifted_ids(branches(*old), branches(*new)) == expected
+
+
+def test_a_stable_id_outlasts_a_shift_a_removal_and_their_rollbacks():
+    first, second = branches(A), branches(B, A)
+    ids = stable_ids(first, {}, second, {})
+    assert ids["delay-2"] == "delay" != ids["delay"]
+    assert stable_ids(second, ids, second, {}) == ids
+    assert stable_ids(second, ids, first, {}) == {}
+    assert stable_ids(first, {}, second, ids) == ids
 
 
 def test_ids_that_the_user_has_chosen_never_shift():

@@ -20,13 +20,18 @@ from vgd_kernel.features.deployments.questions import count_waiting
 from vgd_kernel.features.deployments.replicas import Copy
 from vgd_kernel.features.deployments.rollouts.outcomes import Outcome
 from vgd_kernel.features.deployments.rollouts.readings import ANSWER_LIMIT_S
+from vgd_kernel.features.deployments.rollouts.split_plan import (
+    converses,
+    may_have_state,
+    running_nodes,
+)
 from vgd_kernel.features.deployments.shifted_ids import shifted_ids
 from vgd_kernel.features.deployments.state_moves import Layout, StateMoves
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.deployments.table_chunks import read_state
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.registry import entry_name
+from vgd_kernel.model.registry import entry_name, has_type
 from vgd_kernel.model.revisions.difference import differences as edits
 
 Json = dict[str, Any]
@@ -76,7 +81,6 @@ async def discarded_work(
     old: Revision,
     new: Revision,
     kind: DeployKind,
-    outbox_nodes: Sequence[str],
 ) -> list[Harm]:
     """Return a harm if open questions or waiting messages would go to the dead-letter queue.
 
@@ -89,18 +93,19 @@ async def discarded_work(
     shifted = await asyncio.to_thread(shifted_ids, old.flow, new.flow)
     if shifted:
         fixed = await asyncio.to_thread(_fixed_state, states, copies, reports)
-        fixed.update(outbox_nodes if controller.outboxes(old.deployment) else ())
+        fixed.update(await asyncio.to_thread(list, _could_not_return(old, new, copies)))
         if any(c.device and x["redelivers"] for c, x in zip(copies, reports, strict=True)):
             fixed.update(shifted)  # any of them may have an unfinished message by then
         if stuck := sorted(shifted.keys() & fixed):
             raise DeploymentStateError(
                 f"Nothing was changed. The generated IDs of nodes have shifted ({listed(stuck)}), "
-                "and their state in an outbox, in a graph's thread or on a device would pass to "
-                "other nodes. Give new nodes a name, and keep the IDs of the others with id=."
+                "and their state in a graph's thread or on a device could pass to other nodes. "
+                "Give new nodes a name, and keep the IDs of the others with id=."
             )
     texts = await asyncio.to_thread(list, _losses(old, new, kind, shifted, reports))
     if controller.backlogs.waiting(old.deployment):
-        crossings = (await asyncio.to_thread(cut, new.flow, new.placement)).crossings
+        ids = await asyncio.to_thread(old.stable_ids_after, new.flow, new.origin)
+        crossings = (await asyncio.to_thread(cut, new.flow, new.placement, ids)).crossings
         if count := controller.backlogs.stranded_by(old.deployment, crossings):
             texts.append(f"{_counted(count, 'waiting message')} on wires between workers")
     if not texts:
@@ -131,6 +136,17 @@ def _fixed_state(states: StateTable, copies: list[Copy], reports: list[Json]) ->
         if copy.device or copy.phase == "missing":
             ids.update(scope.partition(":")[0] for _, scope in states.scopes(copy.id))
     return ids
+
+
+def _could_not_return(old: Revision, new: Revision, copies: list[Copy]) -> Iterator[str]:
+    """Yield the IDs that may get such state later, when an automatic rollback cannot refuse."""
+    has_devices = any(copy.device for copy in copies)
+    for part in (part for each in (old, new) for part in cut(each.flow, each.placement).partitions):
+        nodes = running_nodes(part.entries)
+        if has_devices and part.placement.each:
+            yield from (id for id, entry in nodes.items() if may_have_state(entry))
+        elif any(has_type(entry, "langgraph") for entry in nodes.values()):
+            yield from (id for id, entry in nodes.items() if converses(entry))
 
 
 def _losses(

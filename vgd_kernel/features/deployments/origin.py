@@ -5,7 +5,7 @@ valid when the whole project is moved or restored elsewhere. Others are absolute
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import PurePath
 from typing import Any, Self
 
@@ -27,6 +27,7 @@ class Origin:
         by_guest: A guest of the space has deployed it, which narrows its sandbox.
         bundle: The hash of its locked packages and copied files, if it declares an environment.
         is_public: Its webhooks may be open to the network without a password.
+        stable_ids: The stable ID of each node that has another ID now; see `shifted_ids`.
     """
 
     source: str = ""
@@ -36,6 +37,7 @@ class Origin:
     by_guest: bool = False
     bundle: str = ""
     is_public: bool = False
+    stable_ids: Mapping[str, str] = field(default_factory=dict, hash=False)
 
     def dated(self, created_s: float) -> Self:
         """Return the origin with `deployed_s`, given when its revision was created."""
@@ -80,6 +82,7 @@ class Origin:
             data.get("by_guest", False),
             data.get("bundle", ""),
             data.get("is_public", False),
+            data.get("stable_ids", {}),
         )
 
 

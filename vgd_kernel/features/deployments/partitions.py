@@ -65,6 +65,7 @@ class Crossing:
         targets: The IDs of the nodes that get each message, in order.
         looped: Messages that cross here may come back to the origin.
         to_all: Every replica gets each message, because only one has the connection to reply on.
+        stable_source: The stable ID of the sending node, if it is not ``source``.
     """
 
     id: str
@@ -75,12 +76,15 @@ class Crossing:
     targets: tuple[str, ...]
     looped: bool = False
     to_all: bool = False
+    stable_source: str = ""
 
     def successor_in(self, crossings: Sequence[Crossing]) -> Crossing | None:
         """Return the crossing of another revision that takes this one's messages."""
-        ends = self.source, self.port, self.targets
-        moved = (new for new in crossings if (new.source, new.port, new.targets) == ends)
+        moved = (new for new in crossings if new._ends() == self._ends())
         return next((new for new in crossings if new.id == self.id), None) or next(moved, None)
+
+    def _ends(self) -> tuple[object, ...]:
+        return self.stable_source or self.source, self.port, self.targets
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,12 +95,16 @@ class Cut:
     crossings: tuple[Crossing, ...]
 
 
-def cut(entries: Iterable[Entry], outermost: Placement) -> Cut:
+def cut(
+    entries: Iterable[Entry], outermost: Placement, stable_ids: Mapping[str, str] | None = None
+) -> Cut:
     """Split a flow into partitions and crossings.
 
     Args:
         entries: The entries of the entire flow.
         outermost: The deployment's placement, which encloses those in the flow.
+        stable_ids: Those of the revision. A crossing is named by its source's, so that its log
+            and a sender of an earlier revision never reach the targets of another node.
 
     Raises:
         NodeConfigError: A placement is invalid, or separates a waiting step from its branches.
@@ -110,7 +118,7 @@ def cut(entries: Iterable[Entry], outermost: Placement) -> Cut:
     if len(placements) == 1:
         (placement,) = placements.values()
         return Cut((Partition(MAIN, _resolved(placement, {}, MAIN), listed),), ())
-    wires = _Wires(document, homes)
+    wires = _Wires(document, homes, stable_ids or {})
     partitions = []
     for index, (name, placement) in enumerate(placements.items()):
         nodes = {e["id"]: wires.of(e, name) for e in listed if name in homes.of(e["id"])}
@@ -308,10 +316,13 @@ class _Wires:
         crossings: The crossings so far, without ``looped``.
     """
 
-    def __init__(self, document: FlowDocument, homes: PartitionMap) -> None:
+    def __init__(
+        self, document: FlowDocument, homes: PartitionMap, stable_ids: Mapping[str, str]
+    ) -> None:
         self.crossings: list[Crossing] = []
         self._document = document
         self._homes = homes
+        self._stable_ids = stable_ids
 
     def of(self, entry: Entry, name: str) -> Entry:
         """Return an entry rewired for a partition, or the same object if nothing changes."""
@@ -330,6 +341,7 @@ class _Wires:
         """Return a port's targets in a partition, with crossings in place of remote targets."""
         ends: dict[str, None] = {}
         away: dict[str, Crossing] = {}
+        stable = self._stable_ids.get(entry["id"], "")
         for target in targets:
             if target not in self._document:
                 ends[target] = None  # the engine reports it
@@ -339,9 +351,9 @@ class _Wires:
                 if to == name:
                     ends[target] = None
                     continue
-                id = f"{entry['id']}:{port}:{name}>{to}" + ("*" if to_all else "")
+                id = f"{stable or entry['id']}:{port}:{name}>{to}" + ("*" if to_all else "")
                 crossing = away.get(id) or Crossing(
-                    id, entry["id"], port, name, to, (), to_all=to_all
+                    id, entry["id"], port, name, to, (), to_all=to_all, stable_source=stable
                 )
                 if target not in crossing.targets:
                     away[id] = replace(crossing, targets=(*crossing.targets, target))

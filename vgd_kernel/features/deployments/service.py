@@ -425,8 +425,7 @@ class Deployments:
         ]
 
     async def _discarded(self, last: Revision, new: Revision, kind: DeployKind) -> list[Harm]:
-        states, outboxes = self._store[StateTable], self._catalog.get(new.deployment).outbox_nodes
-        return await discarded_work(self.controller, states, last, new, kind, outboxes)
+        return await discarded_work(self.controller, self._store[StateTable], last, new, kind)
 
     async def _with_bundle(
         self, draft: Revision, last: Revision | None, choice: SandboxChoice

@@ -3,9 +3,13 @@
 Code numbers the nodes that have the same name, or none, in the order of their calls: ``delay``,
 ``delay-2``. Adding or removing one gives the later ones other IDs, and state is stored by ID. So
 such nodes are recognized by their settings, and by the nodes before and after them.
+
+What the server cannot move, such as the queues and wire logs on workers' disks, is stored by a
+node's *stable ID* instead, which each revision takes over from the one before.
 """
 
 import re
+import secrets
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from typing import NamedTuple
@@ -74,6 +78,30 @@ def shifted_ids(old: list[Entry], new: list[Entry]) -> dict[str, str]:
         if around in flow.nodes and (inner := id.removeprefix(f"{around}-")) != id:
             ids[id] = f"{ids.get(around, around)}-{ids.get(inner, inner)}"
     return {old_id: new_id for old_id, new_id in ids.items() if old_id != new_id}
+
+
+def stable_ids(
+    old: list[Entry], old_ids: Mapping[str, str], new: list[Entry], restored_ids: Mapping[str, str]
+) -> dict[str, str]:
+    """Return the stable IDs of a new revision, where they differ from the nodes' IDs.
+
+    Args:
+        old_ids: Those of the revision before it.
+        restored_ids: Those of the revision that it restores, for the nodes that come back.
+    """
+    shifted = shifted_ids(old, new)
+    if not (shifted or old_ids or restored_ids):
+        return {}
+    inherited = {shifted.get(id, id): old_ids.get(id, id) for id in expand(old).nodes}
+    taken, ids = set(inherited.values()), {}
+    for id in expand(new).nodes:
+        stable = inherited.get(id, restored_ids.get(id, id))
+        if id not in inherited and stable in taken:
+            stable = f"{id}~{secrets.token_hex(4)}"
+        taken.add(stable)
+        if stable != id:
+            ids[id] = stable
+    return ids
 
 
 def _pairs(old_ids: list[str], new_ids: list[str]) -> Iterable[tuple[str, str]]:

@@ -13,6 +13,7 @@ from vgd_kernel.features.edge.model import EdgeFiles, Queue, Stored
 from vgd_kernel.model import Context
 from vgd_kernel.nodes.storage._threaded_file import ThreadedFile
 from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.stable_ids import stable_id
 
 MIN_GROUP, MAX_GROUP = 100, 1000
 """The number of items that are read together. A crash repeats one group at most."""
@@ -30,7 +31,7 @@ class Forwarder(ABC):
         """The sources wait while the queue has ``hold_bytes``."""
         self._ctx = platform(ctx)
         self._files = ctx.service(EdgeFiles)  # type: ignore[type-abstract]  # a protocol
-        self._path, self._hold_bytes = path, hold_bytes
+        self._id, self._path, self._hold_bytes = stable_id(ctx), path, hold_bytes
         self._file = ThreadedFile(ctx, self._open)
         self._queue: Queue | None = None
         self._finished: list[int] = []
@@ -57,7 +58,7 @@ class Forwarder(ABC):
         await self._remove_finished()
 
     def _open(self) -> Queue:
-        self._queue = self._files.open_queue(self._ctx.run_name, self._ctx.id, self._path)
+        self._queue = self._files.open_queue(self._ctx.run_name, self._id, self._path)
         return self._queue
 
     @property

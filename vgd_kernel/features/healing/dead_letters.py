@@ -15,6 +15,7 @@ from vgd_kernel.engine.state.change_tracker import LOGS, STATES, Key
 from vgd_kernel.engine.state.contexts import messages_in, questions_in
 from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownDeploymentError
+from vgd_kernel.features.deployments.replicas import is_canary
 from vgd_kernel.features.deployments.shifted_ids import shifted_ids
 from vgd_kernel.features.deployments.table_chunks import read_state
 from vgd_kernel.features.healing.failures import BATCH_SIZE
@@ -156,6 +157,8 @@ class DeadLetterQueues:
                 states = await asyncio.to_thread(self._states.read, copy.id, STATES)
                 values |= {k: v for k, v in states.items() if k[2].startswith((QUESTION_KEY, HELD))}
             if letters := await asyncio.to_thread(list, dead_letters_in(values)):
+                if is_canary(copy.id):  # the state of other replicas has the newest revision's IDs
+                    letters = [{"revision": copy.runs or None} | each for each in letters]
                 await asyncio.to_thread(self._store, flow, copy.id, letters)
                 await asyncio.to_thread(self._states.delete, copy.id, values)
                 await self.count()
@@ -216,6 +219,9 @@ class DeadLetterQueues:
     async def _id_in(self, revision: int, row: Json, key: str) -> str:
         """Return the ID that a letter's ``node`` or ``author`` has in another revision."""
         flow, before = row["flow"], row.get("revision")
+        if before is None:  # no running replica has made it, or an older version has
+            before = await asyncio.to_thread(self._tables.revision_at, flow, row["time"])
+            row["revision"] = before
         if not (before and revision) or before == revision:
             return str(row[key])
         if (shifted := self._shifts.get((flow, before, revision))) is None:

@@ -84,6 +84,11 @@ class HealingTables:
         rows = read(f"SELECT id, body {where}", (*bounds, max(1, count)))
         return [{"id": id, "flow": deployment, **json.loads(body)} for id, body in rows]
 
+    def revision_at(self, deployment: str, time_s: float) -> int:
+        """Return the revision that was the newest at a time; 0 if there was none."""
+        select = "SELECT max(number) FROM revision WHERE deployment = ? AND created <= ?"
+        return int(self._database.read(select, (deployment, time_s))[0][0] or 0)
+
     def add_messages(self, deployment: str, messages: Iterable[Mapping[str, Any]]) -> None:
         """Store dead letters, unless the deployment was removed meanwhile."""
         bodies = [json.dumps(message) for message in messages]

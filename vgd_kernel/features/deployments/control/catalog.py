@@ -233,7 +233,7 @@ class Catalog:
         parts = spec.parts if spec is not None and spec.split else ()
         if spec and any((part.name, part.revision) == (name, revision.number) for part in parts):
             return spec.flows[name], spec.crossings
-        layout = cut(revision.flow, revision.placement)
+        layout = _cut(revision)
         for part in layout.partitions:
             if part.name == name:
                 return part.entries, layout.crossings
@@ -273,15 +273,18 @@ class Catalog:
 
 def shape(row: Deployment, revision: Revision, types: Registry | None = None) -> DeploymentSpec:
     """Build a `DeploymentSpec` by splitting a revision into its partitions."""
-    return _shape(row, revision.placement, cut(revision.flow, revision.placement), types)
+    return _shape(row, revision.placement, _cut(revision), types)
+
+
+def _cut(revision: Revision) -> Cut:
+    return cut(revision.flow, revision.placement, revision.origin.stable_ids)
 
 
 def _with_canary(
     row: Deployment, stable: Revision, newest: Revision, split: Split, types: Registry
 ) -> DeploymentSpec:
     """Return a deployment with the parts of two revisions; the canary has as many replicas."""
-    cuts = (cut(revision.flow, revision.placement) for revision in (stable, newest))
-    both = side_by_side(next(cuts), next(cuts), split.sources, newest.number)
+    both = side_by_side(_cut(stable), _cut(newest), split.sources, newest.number)
     twins = {canary_partition(newest.number, name): n for name, n in row.replicas.items()}
     spec = _shape(replace(row, replicas={**row.replicas, **twins}), newest.placement, both, types)
     parts = tuple(

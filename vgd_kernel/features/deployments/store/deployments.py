@@ -7,6 +7,7 @@ from typing import Any, Literal
 
 from vgd_kernel.features.deployments.device_values import DeviceValues, parse_device_values
 from vgd_kernel.features.deployments.origin import Origin
+from vgd_kernel.features.deployments.shifted_ids import stable_ids
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.migrations import migrated
 from vgd_kernel.model.registry import installed
@@ -59,6 +60,10 @@ class Revision:
     origin: Origin = field(default_factory=Origin)
     devices: DeviceValues = field(default_factory=DeviceValues)
     models: Mapping[str, Any] = field(default_factory=dict)
+
+    def stable_ids_after(self, flow: list[Entry], origin: Origin) -> dict[str, str]:
+        """Return the stable IDs of a next revision, whose origin may be that of a restored one."""
+        return stable_ids(self.flow, self.origin.stable_ids, flow, origin.stable_ids)
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,6 +143,11 @@ class DeploymentTable:
         origin, models = origin or Origin(), models or {}
         flow, references = self.secretless(name, flow, environment)
         devices = self._as_references(name, devices or DeviceValues())
+        last = self._database.read(
+            f"{_REVISIONS} WHERE deployment = ? ORDER BY number DESC LIMIT 1", (name,)
+        )
+        ids = _revision(last[0]).stable_ids_after(flow, origin) if last else {}
+        origin = replace(origin, stable_ids=ids)
         with self._database.transaction() as connection:
             row = connection.execute(
                 "SELECT max(number) FROM revision WHERE deployment = ?", (name,)

@@ -139,6 +139,7 @@ class RunWires:
         *,
         key: str = "",
         created: float | None = None,
+        revision: int = 0,
         backlog_epoch: int = 0,
     ) -> None:
         """Set the destination of a crossing that begins here; call it again on any change.
@@ -147,9 +148,11 @@ class RunWires:
             peers: The location of each receiving replica; see `Wire.route_to`.
             key: The ``msg`` property that selects a replica (`Placement.partition_key`).
             created: When the deployment was created; a later one of its name gets no old messages.
+            revision: The one whose node IDs the crossing has, for dead letters.
             backlog_epoch: See `Exchange.connect`.
         """
         about = {"deployment": self._deployment, "created": created, "crossing": asdict(crossing)}
+        about["revision"] = revision
         self._destinations[crossing.id] = _Destination(
             peers, key, crossing.looped, about, backlog_epoch
         )

@@ -534,9 +534,10 @@ def _loss(exchange: Exchange, backlog: Backlog, lost: Loss) -> Json:
         for parcel in lost.parcels
         for target in targets
     ]
+    place = {"copy": "", "revision": about.get("revision")}
     return {
         "deployment": about["deployment"],
         "count": lost.count,
         "reason": lost.reason,
-        "messages": [message | {"copy": ""} for message in messages],
+        "messages": [message | place for message in messages],
     }

@@ -29,6 +29,7 @@ from vgd_kernel.services.confinement.entries import asked_by
 from vgd_kernel.services.inspection import Inspection
 from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
 from vgd_kernel.services.telemetry.readings import Json
+from vgd_kernel.toolkit.runtime.stable_ids import StableIds
 from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 PushFrame = Callable[[dict[str, Any]], None]
@@ -67,6 +68,7 @@ class HostedFlow:
         self._losses: list[Problem] = []  # those of unmodified nodes in the last update
         self._notes: list[Problem] = []
         self.document = FlowDocument(order.flow)
+        self._stable_ids = StableIds(order.stable_ids)
         self.run: Run
         self.inspection = Inspection()
         self.inspection.revision = lambda: self.order.revision
@@ -111,10 +113,10 @@ class HostedFlow:
             FlowError: It cannot be started at all.
         """
         hosted = cls(order, exchange, await asyncio.to_thread(read_state, order.state), saved)
-        services = options.services
+        services: dict[type, Any] = {**options.services, StableIds: hosted._stable_ids}
         if hosted.wires is not None:
             services = hosted.wires.wires.beside(services)
-            hosted.wires.apply_wiring(order.wiring)
+            hosted.wires.apply_wiring(order.wiring, order.revision)
         try:
             hosted.run = await start(
                 hosted.document,
@@ -148,7 +150,7 @@ class HostedFlow:
 
     def wire(self, wiring: Mapping[str, Any]) -> None:
         if self.wires is not None:
-            self.wires.apply_wiring(wiring)
+            self.wires.apply_wiring(wiring, self.order.revision)
             self.wires.take(wiring, self.run)
         # a wiring without ``out`` entries leaves the previous ones unchanged
         merged = {**wiring, "out": wiring["out"] or self.order.wiring["out"]}
@@ -157,6 +159,8 @@ class HostedFlow:
     def can_take(self, order: Order) -> bool:
         """Return whether another order can be applied in place."""
         if asked_by(self.order.flow) != asked_by(order.flow) or self.order.sandbox != order.sandbox:
+            return False
+        if not self._stable_ids.agrees_with(order.stable_ids):
             return False
         current = (self.order.environment, self.order.stores, self.order.state_interval_s)
         return current == (order.environment, order.stores, order.state_interval_s)
@@ -172,9 +176,10 @@ class HostedFlow:
         self.refused, self._losses = "", []
         order = replace(order, resumptions=self.order.resumptions)  # numbering continues
         document = FlowDocument(order.flow)
+        self._stable_ids.ids = order.stable_ids
         if self.wires is not None:
             self.wires.wires.renew(order.epoch)
-            self.wires.apply_wiring(order.wiring)
+            self.wires.apply_wiring(order.wiring, order.revision)
         self._end_counters(is_reset=False)  # those of removed nodes are gone afterward
         errors = {id: each.errors for id, each in self.run.counters().items() if each.errors}
         try:
@@ -186,6 +191,7 @@ class HostedFlow:
                 await self._refuse_left_out()
         except FlowInvalidError as error:
             self.refused = str(error)
+            self._stable_ids.ids = self.order.stable_ids
             self.order = replace(self.order, epoch=order.epoch, when_alone=order.when_alone)
         else:
             if self._failing is not None and order.flow != self.order.flow:

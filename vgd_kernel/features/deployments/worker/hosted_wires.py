@@ -36,7 +36,7 @@ class HostedWires:
         self.senders: Mapping[str, str] = {}
         self._taken: dict[str, Crossing] = {}
 
-    def apply_wiring(self, wiring: Mapping[str, Any]) -> None:
+    def apply_wiring(self, wiring: Mapping[str, Any], revision: int) -> None:
         """Set up the outgoing wires. Call it before the nodes that use them start."""
         self.senders = wiring["senders"]
         self.wires.acknowledges_end_to_end = wiring.get("acknowledges_end_to_end", False)
@@ -46,6 +46,7 @@ class HostedWires:
                 peers_of(out["peers"]),
                 key=out["key"],
                 created=out.get("created"),
+                revision=revision,
                 backlog_epoch=out.get("backlog_epoch", 0),
             )
             if "slots" in out:

@@ -51,6 +51,11 @@ class Order:
     secrets: Sequence[str] = field(default=(), repr=False)
 
     @property
+    def stable_ids(self) -> Mapping[str, str]:
+        ids: Mapping[str, str] = self.origin.get("stable_ids", {})
+        return ids
+
+    @property
     def first_number(self) -> int:
         """The base for record numbers and state versions, above those from before a reboot."""
         return self.resumptions << 32

@@ -27,6 +27,7 @@ from vgd_kernel.nodes.storage._files import located
 from vgd_kernel.nodes.storage._threaded_file import ThreadedFile
 from vgd_kernel.toolkit.js.values import to_json_text, truthy
 from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.stable_ids import stable_id
 from vgd_kernel.toolkit.security.guard import Reach
 from vgd_kernel.toolkit.values.typed_inputs import compile_input
 
@@ -85,7 +86,7 @@ class Cache(Node):
         """Return the handler; the first message opens the file."""
         files = ctx.service(EdgeFiles)  # type: ignore[type-abstract]  # a protocol
         read_key = compile_input(self.key, self.key_type, ctx)
-        place = (platform(ctx).run_name, ctx.id, located(ctx, "append")(self.file))
+        place = (platform(ctx).run_name, stable_id(ctx), located(ctx, "append")(self.file))
         size_bytes = int(self.size_mib * 2**20)
         file = ThreadedFile(
             ctx, partial(files.open_cache, *place, count=self.count, size_bytes=size_bytes)

@@ -39,6 +39,7 @@ from vgd_kernel.toolkit.runtime.append_log import (
 from vgd_kernel.toolkit.runtime.buffering import derived_id
 from vgd_kernel.toolkit.runtime.items import item_of
 from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.stable_ids import stable_id
 
 _WRITING_FUNCTIONS = {
     "postgresql": """SELECT 1 FROM pg_proc WHERE provolatile = 'v' AND lower(proname) IN :names
@@ -92,6 +93,7 @@ class Attempts:
 
     def __init__(self, ctx: Context, database: Database, sql: str) -> None:
         self._ctx, self.database, self._sql = platform(ctx), database, sql
+        self._write_id = partial(_write_id, ctx, stable_id(ctx))
         self._log = log = job_log(ctx) or AppendLog([], is_repeat=False)
         self._earlier: dict[str, list[Write]] = {}
         for write in log.unmatched:
@@ -134,7 +136,7 @@ class Attempts:
         is_exactly_once: bool,
     ) -> Transaction:
         """Record a transaction before it begins. Pass its outcomes to `after`."""
-        ids = [_write_id(self._ctx, msg) for msg in msgs] if is_exactly_once else []
+        ids = [self._write_id(msg) for msg in msgs] if is_exactly_once else []
         transaction = Transaction(ids)
         if not self._is_lasting:
             return transaction
@@ -151,7 +153,7 @@ class Attempts:
         if digests and is_skippable:
             staged = self._staged_before() if self._effects.reads_stored else ""
             for at, rows in enumerate(digests):
-                message = ids[at] if ids else _write_id(self._ctx, msgs[at])
+                message = ids[at] if ids else self._write_id(msgs[at])
                 transaction.entries.append(self._entry(message, rows + staged, is_exactly_once))
             transaction.ids = [entry.after for entry in transaction.entries]
         self._note_appends(transaction, are_events=are_events)
@@ -401,10 +403,10 @@ class Attempts:
         return bool(self._effects.appended) and self.can_record and not is_alone
 
 
-def _write_id(ctx: Context, msg: Message) -> str:
+def _write_id(ctx: Context, node: str, msg: Message) -> str:
     """Return the ID that *Exactly once* records. Databases store it, so it must never change."""
     id = copy_id(msg) if msg.get("_msgid") else ctx.new_id()
-    parts = ctx.id, msg.get(SENDER, ""), id
+    parts = node, msg.get(SENDER, ""), id
     return derived_id(*parts) + derived_id(*reversed(parts))
 
 

@@ -334,7 +334,7 @@ class WriteOutbox(Forwarder):
 
     async def _start(self) -> None:
         """Forward the queue once there is one; most nodes never need it."""
-        if not await asyncio.to_thread(self._files.has_queue, self._ctx.run_name, self._ctx.id):
+        if not await asyncio.to_thread(self._files.has_queue, self._ctx.run_name, self._id):
             self._is_loaded.set()
             await self._changed.wait()
         await self._forward()
