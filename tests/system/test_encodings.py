@@ -75,5 +75,5 @@ def test_the_status_names_the_code_page_of_any_file(tmp_path):
     step = flow.read_table(str(tmp_path))
     statuses = flow.run(wait=True).engine.statuses()
     assert step.output()["name"].tolist() == ["Smith", "Müller"]
-    expected = '2 rows, 2 columns, read as cp1252 ("Müller"); set Encoding if that is wrong'
+    expected = '2 rows as cp1252 ("Müller"), 2 columns; set Encoding if the word is wrong'
     assert statuses[step.id].text == expected

@@ -643,8 +643,9 @@ def _report_reading(ctx: Context, reading: Reading, began_s: float) -> None:
     for note in reading.notes:
         ctx.log(note)
     rows, columns = reading.frame.shape  # all that a deferred table shares with a DataFrame
-    text = f"{counted(rows, 'row')}, {counted(columns, 'column')}"
+    # The canvas cuts the end of a long status, so the code page comes early.
+    code_page = f" as {reading.assumed_encoding}" if reading.assumed_encoding else ""
+    text = f"{counted(rows, 'row')}{code_page}, {counted(columns, 'column')}"
     text += f", {reading.sheet_choice}" if reading.sheet_choice else ""
-    if reading.assumed_encoding:
-        text += f", read as {reading.assumed_encoding}; set Encoding if that is wrong"
+    text += "; set Encoding if the word is wrong" if code_page else ""
     show_result(ctx, text, reading.warnings, began_s)
