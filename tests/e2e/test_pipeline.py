@@ -68,6 +68,11 @@ def test_a_pipeline_runs_fails_and_continues_after_a_fix(lab: Lab, page: Page) -
     # 4. The links open the executed copy and the notebook.
     editor.get_by_test_id("open-copy-summary").click()
     expect(page.locator(".jp-Notebook:visible")).to_contain_text("revenue = 60")
+    expect(page.locator(".lm-TabBar-tab.vgd-executed-copy")).to_have_count(1)
+    copy = "window.jupyterapp.shell.currentWidget"
+    page.wait_for_function(f"{copy}.content.viewOnly && {copy}.sessionContext.isReady")
+    assert page.evaluate(f"{copy}.sessionContext.hasNoKernel")
+    picture(page, "pipeline-copy")
     page.locator(".lm-TabBar-tab", has_text="rides.flow.json").click()
     editor.get_by_test_id("node-usage").click(button="right")
     page.get_by_role("menuitem", name="Run and debug").click()

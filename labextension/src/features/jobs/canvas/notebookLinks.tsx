@@ -19,19 +19,21 @@ function isNotebook(palette: Palette, entry: Entry | undefined): entry is Entry 
 
 function open(scope: Scope, entry: Entry, linked: Linked): Promise<void> {
   return linked === 'copy'
-    ? openAnswer(scope, 'notebook.copy', { node: entry.id })
-    : openAnswer(scope, 'notebook.path', { notebook: textOf(entry['notebook']) });
+    ? openAnswer(scope, 'notebook.copy', { node: entry.id }, true)
+    : openAnswer(scope, 'notebook.path', { notebook: textOf(entry['notebook']) }, false);
 }
 
 /** Opens the file whose path is the answer to a question. */
 async function openAnswer(
   { host, live }: Scope,
   question: string,
-  args: JsonObject
+  args: JsonObject,
+  isCopy: boolean
 ): Promise<void> {
   try {
     const path = textOf(await host.ask(question, args));
-    const event = new CustomEvent(OPENING, { detail: { path }, bubbles: true, cancelable: true });
+    const detail = { path, isCopy };
+    const event = new CustomEvent(OPENING, { detail, bubbles: true, cancelable: true });
     // an absolute path is outside the server's folder
     const isAbsolute = /^(\/|[a-z]:)/iu.test(path);
     if (isAbsolute || document.dispatchEvent(event)) live.say('info', `The file is ${path}.`);
@@ -87,7 +89,7 @@ export function ItemCopyLink(props: { readonly node: string; readonly path: stri
       className="vgd-button"
       title={props.path}
       data-testid={`item-copy-${props.node}`}
-      onClick={() => void openAnswer(scope(), 'notebook.path', { notebook: props.path })}
+      onClick={() => void openAnswer(scope(), 'notebook.path', { notebook: props.path }, true)}
     >
       Executed copy
     </button>

@@ -112,7 +112,7 @@ function Details({ run, job }: RunProps): JSX.Element {
           title={`Open ${path}`}
           data-testid={path === output ? 'open-output' : 'open-file'}
           onClick={() => {
-            store.open(path);
+            store.open(path, path === output);
           }}
         >
           <Icon name={path.endsWith('.ipynb') ? 'notebook' : 'file'} size={13} />

@@ -19,6 +19,7 @@ import { saveIfChanged } from '../../../lab/saving.js';
 import { activePath, selectedInBrowser } from '../../../lab/selectedFile.js';
 import { JobsView } from './JobsView.js';
 import { mapPlugin } from './map/plugin.js';
+import { openFile } from './openFile.js';
 import { JobsStore } from './store.js';
 import type { LabFeature } from '../../../lab/features.js';
 
@@ -48,7 +49,7 @@ const jobsPlugin: JupyterFrontEndPlugin<void> = {
   ) => {
     const store = new JobsStore(
       new Api(app.serviceManager.serverSettings),
-      path => void app.commands.execute('docmanager:open', { path }),
+      (path, isCopy) => void openFile(app, path, isCopy),
       path => saveIfChanged(app, path),
       (path, cell) => tagParameters(app, path, cell)
     );
@@ -106,8 +107,8 @@ const jobsPlugin: JupyterFrontEndPlugin<void> = {
     });
     window.addEventListener(OPENING, event => {
       event.preventDefault();
-      const { path } = (event as CustomEvent<{ path: string }>).detail;
-      void app.commands.execute('docmanager:open', { path });
+      const { path, isCopy } = (event as CustomEvent<{ path: string; isCopy: boolean }>).detail;
+      void openFile(app, path, isCopy);
     });
     palette?.addItem({ command: SCHEDULE, category: CATEGORY });
     app.shell.currentChanged?.connect(() => {

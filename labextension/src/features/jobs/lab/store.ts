@@ -38,7 +38,7 @@ export class JobsStore extends SideStore<JobsFacts> {
    */
   constructor(
     api: Requests,
-    readonly open: (path: string) => void,
+    readonly open: (path: string, isCopy?: boolean) => void,
     private readonly save?: (path: string) => Promise<void>,
     readonly tag?: (path: string, cell: number) => Promise<void>
   ) {

@@ -107,7 +107,7 @@ describe('the panel of jobs', () => {
     await press('open-output');
     await press('remove');
     await press('remove-yes');
-    expect(open).toHaveBeenCalledWith('runs/daily/daily.ipynb');
+    expect(open).toHaveBeenCalledWith('runs/daily/daily.ipynb', true);
     expect(changes()).toEqual([
       ['POST', ['jobs', 'j1', 'runs'], {}],
       ['POST', ['jobs', 'j1', 'pause'], {}],
@@ -358,6 +358,19 @@ describe('the form of a job', () => {
     await press('job-save');
     const [, , body] = changes()[0] as [string, string[], { parameters: unknown }];
     expect(body.parameters).toEqual({ mail: false, code: '7' }); // a text that stood there stays one
+  });
+
+  it('closes on Escape only while nothing was entered', async () => {
+    const store = await show({});
+    for (const name of ['', 'nightly']) {
+      act(() => {
+        store.schedule('report.ipynb');
+      });
+      await pass(300);
+      if (name) fireEvent.change(screen.getByTestId('job-name'), { target: { value: name } });
+      fireEvent.keyDown(screen.getByTestId('job-name'), { key: 'Escape' });
+      expect(screen.queryAllByTestId('job-form')).toHaveLength(name ? 1 : 0);
+    }
   });
 
   it('shows what the sandbox will refuse a flow', async () => {

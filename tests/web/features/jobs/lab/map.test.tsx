@@ -169,7 +169,7 @@ describe('the map of jobs', () => {
     expect(textOf('map-reason')).toBe(REASON.text);
     await press('open-output');
     await press('map-open-target');
-    expect(open.mock.calls).toEqual([['runs/1/mart.ipynb'], ['mart.ipynb']]);
+    expect(open.mock.calls).toEqual([['runs/1/mart.ipynb', true], ['mart.ipynb']]);
   });
 
   it('narrows the map to the lineage of what is searched for', async () => {

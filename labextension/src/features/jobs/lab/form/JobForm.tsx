@@ -37,10 +37,8 @@ import { useChecked } from './useChecked.js';
 export function JobForm({ draft }: { readonly draft: Draft }): JSX.Element {
   const store = useJobsStore();
   const isNew = draft.id === '';
-  const [entered, setPlan] = useState<JsonObject>(() => ({
-    trigger: DAILY,
-    ...draft.plan
-  }));
+  const [initial] = useState<JsonObject>({ trigger: DAILY, ...draft.plan });
+  const [entered, setPlan] = useState(initial);
   const hub = useHub();
   const isGuest = useIsGuest();
   const groups =
@@ -124,7 +122,8 @@ export function JobForm({ draft }: { readonly draft: Draft }): JSX.Element {
           void save();
         }}
         onKeyDown={(event: KeyboardEvent) => {
-          if (event.key === 'Escape') close();
+          // only Cancel discards what was entered
+          if (event.key === 'Escape' && entered === initial) close();
         }}
       >
         <h2>{isNew ? 'New job' : 'Edit job'}</h2>

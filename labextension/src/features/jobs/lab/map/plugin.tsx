@@ -11,6 +11,7 @@ import { CATEGORY, NO_ARGUMENTS } from '../../../../lab/commands.js';
 import { flowIcon } from '../../../../lab/icon.js';
 import { saveIfChanged } from '../../../../lab/saving.js';
 import { SidePanel } from '../../../../lab/sidebar/SidePanel.js';
+import { openFile } from '../openFile.js';
 import { JobsStore, SHOW_MAP } from '../store.js';
 import { MapView } from './MapView.js';
 
@@ -60,7 +61,7 @@ export const mapPlugin: JupyterFrontEndPlugin<void> = {
       label: 'Show Job Map',
       describedBy: { args: NO_ARGUMENTS },
       execute: () => {
-        const open = (path: string): void => void app.commands.execute('docmanager:open', { path });
+        const open = (path: string, isCopy?: boolean): void => void openFile(app, path, isCopy);
         const api = new Api(app.serviceManager.serverSettings);
         show(new JobsStore(api, open, path => saveIfChanged(app, path)));
       }
