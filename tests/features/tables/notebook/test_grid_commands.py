@@ -57,6 +57,14 @@ def test_a_conversion_uses_the_cells_and_what_the_reader_knows(
     assert ask(flow, "table.notation", node="last", column="a", kind=kind) == {"notation": notation}
 
 
+def test_the_form_of_a_filter_learns_how_the_file_writes_its_columns():
+    flow, table = read("01/02/2022 01/25/2022", "2,25")
+    rules = [{"column": "a"}, {"column": "b"}]
+    flow.connect(table, flow.add("filter rows", rules=rules, id="last"))
+    answer = ask(flow, "table.preview", entry=flow.by_id()["last"])
+    assert answer["inputs"][""]["notations"] == {"a": "month", "b": ","}
+
+
 def test_the_preview_of_a_conversion_has_both_readings():
     flow, table = read("1.200 offen 12.000")
     table.clean_table(rule.to_number("a"), id="last")

@@ -62,6 +62,7 @@ from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 if TYPE_CHECKING:
     from vgd_kernel.features.tables.loops.items import Items
+    from vgd_kernel.features.tables.nodes.read_table import ReadTable
 
 logger = logging.getLogger(__name__)
 
@@ -84,6 +85,7 @@ class _Inputs:
     is_cut: bool
     needs_run: bool
     items: dict[str, Items]
+    readers: Sequence[tuple[ReadTable, Preview]]
     summaries: dict[int, tuple[Any, dict[str, Any]]] = field(default_factory=dict)
 
     def summary(self, table: Any) -> dict[str, Any]:
@@ -278,8 +280,9 @@ class TablePreviews:
             if inputs is None or not visit or inputs.key != key or inputs.needs_run:
                 arrivals = upstream.form_arrivals(node)
                 inputs = self._inputs = _Inputs(
-                    key, arrivals, upstream.is_cut, upstream.needs_run, upstream.items
-                )
+                    key, arrivals, upstream.is_cut, upstream.needs_run, upstream.items,
+                    upstream.readings,
+                )  # fmt: skip
             upstream.needs_run, upstream.items = inputs.needs_run, inputs.items
             if (items := inputs.items.get(node.loop)) and answer["terms"]:
                 answer["terms"] += _value_terms(items)
@@ -388,9 +391,27 @@ def _inputs_by_name(node: NodePlan, inputs: _Inputs) -> dict[str, Any]:
 def _input_summaries(node: NodePlan, inputs: _Inputs, tables: Mapping[str, Any]) -> dict[str, Any]:
     chosen = set(strings_in(node.entry))
     return {
-        name: {**inputs.summary(table), "values": frequent_values(table, chosen)}
+        name: {
+            **inputs.summary(table),
+            "values": frequent_values(table, chosen),
+            "notations": _notations(table, chosen, inputs),
+        }
         for name, table in tables.items()
     }
+
+
+def _notations(table: Any, chosen: set[str], inputs: _Inputs) -> dict[str, str]:
+    """Return how the files write the chosen columns of dates and numbers, where they agree."""
+    from vgd_kernel.features.tables.inspection.readings import file_notations  # loads pandas
+
+    notations = {}
+    for column in inputs.summary(table)["columns"]:
+        name, kind = column["name"], column["type"]
+        if name in chosen and kind in ("date", "number"):
+            of_files = file_notations(name, kind, inputs.readers)
+            if len(of_files) == 1:
+                notations[name] = of_files.pop()
+    return notations
 
 
 def _as_table(payload: Any) -> Any:

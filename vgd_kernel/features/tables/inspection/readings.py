@@ -72,9 +72,7 @@ def decide(
 ) -> str | None:
     """Return a column's notation: empty if it makes no difference, and None if it is in doubt."""
     required, doubtful = readings_of(table[name], kind)
-    sources = [each for each in readers if name in getattr(each[1].table, "columns", ())]
-    of_readers = {_notation_of(*each, kind) for each in sources or readers} - {""}
-    evidence = required if doubtful.empty else required | of_readers
+    evidence = required if doubtful.empty else required | file_notations(name, kind, readers)
     if kind == "date" and not doubtful.empty:
         # A column's own dates overrule the file's; with points, the day is first.
         has_points = all("." in text[:3] for text in doubtful.index)
@@ -82,6 +80,12 @@ def decide(
     if len(evidence) == 1:
         return evidence.pop()
     return "" if doubtful.empty and not evidence else None
+
+
+def file_notations(name: str, kind: Kind, readers: Sequence[tuple[ReadTable, Preview]]) -> set[str]:
+    """Return the notations of the files that have a column, or of all if none has it."""
+    sources = [each for each in readers if name in getattr(each[1].table, "columns", ())]
+    return {_notation_of(*each, kind) for each in sources or readers} - {""}
 
 
 def _notation_of(reader: ReadTable, preview: Preview, kind: Kind) -> str:

@@ -2,10 +2,11 @@
  * Form controls for table nodes: column and value pickers, expressions, detected options, files.
  */
 
-import { useContext, useMemo, useState, type JSX } from 'react';
+import { useContext, useLayoutEffect, useMemo, useState, type JSX } from 'react';
 import { typedText } from '../../../model/entry.js';
 import { useEditor, useSnapshot } from '../../../canvas/context.js';
 import { bucketsOf } from '../model/buckets.js';
+import { plainValue } from '../model/notation.js';
 import { completeExpression, tableOf, type Column } from '../model/tables.js';
 import { CodeText } from '../../../canvas/form/CodeText.js';
 import { SelectInput, TextInput, type InputProps } from '../../../canvas/form/inputs.js';
@@ -57,13 +58,10 @@ export function TableInput(props: TableInputProps): JSX.Element {
         />
       );
     }
-    case 'value':
-      return (
-        <>
-          <SuggestInput {...props} options={values} />
-          {typedText(value) === '' ? <ValueButtons {...props} options={values} /> : null}
-        </>
-      );
+    case 'value': {
+      const notation = table?.notations?.[typedText(draft[field.of])] ?? '';
+      return <ValueInput {...props} options={values} notation={notation} />;
+    }
     case 'values':
       if (!counts) return <TextsInput {...props} />;
       return <Checks {...props} options={values} empty={field.empty} isOpen />;
@@ -196,6 +194,35 @@ function SuggestInput(
         </select>
       ) : null}
     </div>
+  );
+}
+
+/** A value of a column. It may be typed as in the file, but is stored in one notation. */
+function ValueInput(
+  props: InputProps & { readonly options: readonly Option[]; readonly notation: string }
+): JSX.Element {
+  const { value, notation, onChange } = props;
+  const [typed, setTyped] = useState('');
+  const text = typedText(value);
+  const plain = plainValue(text, notation);
+  // not in the handler, because the preview may bring the notation after the last key
+  useLayoutEffect(() => {
+    if (plain !== text) onChange(plain);
+  }, [plain, text, onChange]);
+  const shown = plainValue(typed, notation) === text ? typed : text;
+  return (
+    <>
+      <SuggestInput
+        {...props}
+        value={shown}
+        onChange={next => {
+          setTyped(typedText(next));
+          onChange(next);
+        }}
+      />
+      {shown === text ? null : <p className="vgd-description">Read as {text}</p>}
+      {text === '' ? <ValueButtons {...props} /> : null}
+    </>
   );
 }
 

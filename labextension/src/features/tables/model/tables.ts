@@ -25,6 +25,8 @@ export interface Table {
   readonly ref?: string;
   /** The most frequent values of the columns that the form names. */
   readonly values?: Readonly<Record<string, readonly Counted[]>>;
+  /** How the file writes these columns; see `plainValue`. */
+  readonly notations?: Readonly<Record<string, string>>;
 }
 
 export interface Term {
