@@ -50,12 +50,14 @@ def report_saves(page: Page) -> None:
     page.evaluate("""() => window.jupyterapp.commands.commandExecuted.connect((_, command) => {
         if (/:save/.test(command.id)) command.result.then(() => console.log('saved by key'));
     })""")
-    # JupyterLab may take a simultaneous save by the collaboration server for a conflict.
-    page.evaluate("""() => new MutationObserver(() => {
-        const buttons = [...document.querySelectorAll('.jp-Dialog button')];
-        const overwrite = buttons.find(button => button.textContent === 'Overwrite');
-        if (overwrite) setTimeout(() => overwrite.click());
-    }).observe(document.body, { childList: true })""")
+
+
+def miss_a_save(page: Page) -> None:
+    """Make the page unaware of the collaboration server's last save, as it is for a moment."""
+    page.evaluate("""() => {
+        const tab = window.jupyterapp.shell.currentWidget;
+        (tab.notebook ?? tab).context._contentsModel.hash = 'of the save before';
+    }""")
 
 
 def test_a_remedy_becomes_code(lab: Lab, page: Page) -> None:
@@ -74,6 +76,29 @@ flow"""
     page.get_by_role("button", name="Continue with a warning").click()
     expect(find("data-size")).to_have_text("5 rows × 4 columns")
     assert 'on_misfit="fail"' not in code_of(page)
+
+
+def test_a_filter_takes_a_date_as_the_file_writes_it(lab: Lab, page: Page) -> None:
+    days = "Name,Day\nMüller,15/01/2022\nLee,01/02/2022\nKim,25/02/2022\n"
+    (lab.root / "grid-days.csv").write_text(days, "cp1252")
+    cell = """from vgd_kernel import Flow
+
+flow = Flow("days")
+flow.read_table("grid-days.csv", id="read")
+flow"""
+    editor = open_canvas(page, lab, write_notebook(lab, "grid-days.ipynb", cell), "read")
+    find = editor.get_by_test_id
+    find("tool-run").click()
+    find("node-read").click()
+    expect(find("data-size")).to_have_text("3 rows × 2 columns")
+    User(page).choose("Day", "Filter", "is at least…")
+    find("field-rules.0.value").press_sequentially("01/02/2022")
+    expect(find("table-size")).to_contain_text("2 of 3 rows")
+    expect(find("node-form")).to_contain_text("Read as 2022-02-01")
+    expect(find("field-rules.0.value")).to_have_value("01/02/2022")
+    picture(page, "commands-date")
+    find("form-done").click()
+    wait_until(lambda: 'col("Day") >= "2022-02-01"' in code_of(page), "the filter's code")
 
 
 def test_a_join_starts_from_its_column_and_a_reload_hides_no_change(lab: Lab, page: Page) -> None:
@@ -103,6 +128,7 @@ def test_a_join_starts_from_its_column_and_a_reload_hides_no_change(lab: Lab, pa
     find("highlighted-nodes").click()
     expect(find("data-size")).to_contain_text("1 row ×")
     report_saves(page)
+    miss_a_save(page)
     save(page)
     assert "SKU" in (lab.root / ".ipynb_checkpoints/grid-orders-checkpoint.ipynb").read_text()
 
@@ -134,6 +160,7 @@ def test_a_flow_file_has_remedies_and_asks_for_a_doubtful_notation(lab: Lab, pag
     picture(page, "commands-readings")
     comma.click()
     page.get_by_role("gridcell", name=re.compile(r"^12,?000")).click()
+    miss_a_save(page)
     save(page)
 
 
@@ -190,11 +217,12 @@ ENABLED = """() => {
 DIALOGS = {"deploy", "deploy-to", "export-flow", "import-flow", "manage-palette"}
 """The commands whose dialogs appear a moment later."""
 RENDERED = "new Promise(done => requestAnimationFrame(() => setTimeout(done)))"
+FOCUS_FIRST = "elements => { elements[0]?.focus(); return elements.length; }"
 CONTENT = "window.jupyterapp.shell.currentWidget.context.model.toString()"
 
 
 @pytest.mark.long
-@pytest.mark.timeout(600)
+@pytest.mark.timeout(1800)
 def test_save_undo_and_redo_work_after_every_command_of_the_canvas(lab: Lab, page: Page) -> None:
     nodes = [
         {"id": "a", "type": "change", "x": 200, "y": 100, "wires": [["b"]]},
@@ -217,19 +245,22 @@ def test_save_undo_and_redo_work_after_every_command_of_the_canvas(lab: Lab, pag
 
     def select(kind: str) -> None:
         press("Escape")
+        page.evaluate(RENDERED)  # an undo or a redo may show another tab
         if kind == "all":
             press("ControlOrMeta+a")
-        elif (elements := editor.locator(f".react-flow__{kind}")).count():
-            elements.first.press("Space")
+        elif editor.locator(f".react-flow__{kind}").evaluate_all(FOCUS_FIRST):
+            press("Space")
 
     def try_commands() -> None:
         """Try the enabled commands, and after each edit those that it enables."""
         for kind in ("node", "all", "edge"):
             select(kind)
             for command in page.evaluate(ENABLED):
-                if command not in tried:
+                if command in tried:
+                    continue
+                select(kind)
+                if call("isEnabled", command):  # the last command may have changed the tab
                     tried.add(command)
-                    select(kind)
                     try_command(command)
 
     def try_command(command: str) -> None:
@@ -248,7 +279,8 @@ def test_save_undo_and_redo_work_after_every_command_of_the_canvas(lab: Lab, pag
         press("ControlOrMeta+Shift+z")
         assert content() == after, f"redo after {command}"
         if after != before:
-            try_commands()
+            if command != "vgd:lock":  # it would keep the others from editing
+                try_commands()
             press("ControlOrMeta+z")
             assert content() == before, f"undo of {command}"
         elif call("isToggled", command) != was_on:
@@ -260,3 +292,4 @@ def test_save_undo_and_redo_work_after_every_command_of_the_canvas(lab: Lab, pag
     press("ArrowDown")  # an edit to undo after the commands that make none
     try_commands()
     assert {"vgd:ungroup", "vgd:delete-tab", "vgd:leave-subflow", "vgd:insert-junction"} < tried
+    assert {"vgd:import-flow", "vgd:offer-http"} < tried

@@ -1,8 +1,9 @@
-/** Saves open documents before a run, because kernels and jobs read what is in the files. */
+/** Saves open documents: before a run, which reads the files, and while the server saves too. */
 
 import type { JupyterFrontEnd } from '@jupyterlab/application';
 import { PathExt } from '@jupyterlab/coreutils';
 import { DocumentWidget, type DocumentRegistry } from '@jupyterlab/docregistry';
+import type { Contents } from '@jupyterlab/services';
 
 /** With collaboration, the server saves a document one second after its last change. */
 const SERVER_SAVE_MS = 3000;
@@ -30,6 +31,27 @@ export async function saveIfChanged(app: JupyterFrontEnd, path: string): Promise
     .then(({ content }): unknown => JSON.parse(content as string))
     .catch(() => null); // the run reports a missing or invalid file
   await saveFilesOf(app, flow);
+}
+
+/** The private members of JupyterLab's `Context` behind its "File Changed" dialog. */
+interface ConflictDialog {
+  readonly _contentProviderId: string;
+  _raiseConflict: (onDisk: unknown, options: Partial<Contents.IModel>) => Promise<Contents.IModel>;
+}
+
+/**
+ * With collaboration, the page learns of each save by the server a moment later. Until then,
+ * JupyterLab takes it for a change on disk, and Ctrl+S asks which version to discard. Saving only
+ * asks the server to save, which has its own check for changes on disk, so no question is needed.
+ */
+export function leaveConflictsToServer(
+  context: DocumentRegistry.Context,
+  contents: Contents.IManager
+): void {
+  if (!context.model.collaborative) return;
+  const dialog = context as unknown as ConflictDialog;
+  dialog._raiseConflict = (_onDisk, options) =>
+    contents.save(context.path, { ...options, contentProviderId: dialog._contentProviderId });
 }
 
 function changedDocuments({ shell }: JupyterFrontEnd): DocumentRegistry.Context[] {

@@ -17,6 +17,7 @@ import type { Override } from '../../model/frames.js';
 import type { Palette } from '../../model/palette.js';
 import { reasonOf } from '../../model/reason.js';
 import { DOCK_CANVAS, dockOf, docksChanged, type Dock } from '../dock/docks.js';
+import { leaveConflictsToServer } from '../saving.js';
 import { Connection } from './connection.js';
 import {
   cellsOf,
@@ -108,7 +109,9 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
     if (this.connection) return;
     this.surroundings = this.dock?.notebook ?? outputHostOf(this.services.app.shell, this.node);
     if (!this.surroundings) return;
-    const saves = this.surroundings.context && SaveQueue.of(this.surroundings.context);
+    const { context } = this.surroundings;
+    if (context) leaveConflictsToServer(context, this.services.app.serviceManager.contents);
+    const saves = context && SaveQueue.of(context);
     this.connection = new Connection(this.surroundings.sessionContext, {
       onState: () => {
         const lost = this.connection?.lost;
