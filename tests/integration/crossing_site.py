@@ -16,9 +16,12 @@ from servers import TOKEN, always_up
 
 import vgd_kernel as vgd
 from vgd_kernel.app import secret_store
+from vgd_kernel.equipment import runtime_services
+from vgd_kernel.features.serving.run_services import services as serving_services
 from vgd_kernel.model import installed
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.secrets.intake import VALUE, as_entered
+from vgd_kernel.settings import read_settings
 
 API_TOKEN = "an-invented-token"
 
@@ -60,6 +63,9 @@ def running_site(work):
         patch.setenv("XDG_DATA_HOME", str(work / "data"))
         patch.setenv("VGD_WORKERS", "1")
         patch.setenv("VGD_HTTP_PORT", "0")
+        # The services outlive this state folder, and would keep its models for later tests.
+        for kind, service in serving_services(read_settings(work)).items():
+            patch.setitem(runtime_services(), kind, service)
         site = Site(work / "flows", stack)
         patch.setenv("VGD_SERVER_URL", site.server.api)
         patch.setenv("VGD_SERVER_TOKEN", TOKEN)
