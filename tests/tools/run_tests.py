@@ -87,6 +87,7 @@ GROUPS = {
         "tests": 2,
         "tests/nodered": 1,
         "tests/integration/test_hub.py": 1,
+        "tests/integration/test_crossings.py": 1,
         "tests/install": 1,
         "tests/e2e": 2,
     },
