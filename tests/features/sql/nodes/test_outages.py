@@ -203,7 +203,7 @@ async def test_an_outbox_node_sends_many_at_a_time_and_none_overtakes(plant, mon
         return deliver(self, group)
 
     monkeypatch.setattr(outbox_node.OutboxForwarder, "_deliver_group", measure)
-    async with plant.running(box, **fields):
+    async with plant.running(box, exactly_once=True, **fields):
         plant.send([*range(200), -1, *range(200, 300)], node="box")
         await until(lambda: len(plant.failed) > 1)
         assert (plant.rows(), set(plant.failed)) == (list(range(200)), {-1})
@@ -211,6 +211,18 @@ async def test_an_outbox_node_sends_many_at_a_time_and_none_overtakes(plant, mon
         plant.execute("ALTER TABLE readings DROP CONSTRAINT readings_n_check")
         await until(lambda: plant.received() == 301)
     assert plant.rows() == [*range(200), -1, *range(200, 300)]
+
+
+@pytest.mark.parametrize(("exactly_once", "repeats"), [(False, 1), (True, 0)])
+async def test_a_stop_does_not_double_the_backlog_of_an_outbox_node(plant, exactly_once, repeats):
+    box = {"id": "box", "type": "outbox", "wires": [["store"]]}
+    async with plant.running(box, exactly_once=exactly_once):
+        plant.send(range(200), node="box")
+        await until(lambda: plant.received() > 30)
+    async with plant.running(box, exactly_once=exactly_once):
+        await until(lambda: 199 in plant.rows())
+    assert set(plant.rows()) == set(range(200))
+    assert len(plant.rows()) <= 200 + repeats
 
 
 async def test_an_answered_request_waits(plant):

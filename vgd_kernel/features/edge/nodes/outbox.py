@@ -64,8 +64,8 @@ class Outbox(Node):
     outbox. An HTTP status of 400 or higher is a failure; after 400, 413 and 422, which mean that
     the message itself is invalid, it goes to the catch nodes. For *mqtt out*, QoS 0 is raised to 1.
 
-    An *sql* node that is wired directly to it, and alone, gets up to 500 messages at a time, and
-    still in order: after a failure, it writes none of the later ones.
+    An *sql* node that writes exactly once, and is wired directly to it and alone, gets up to 500
+    messages at a time, still in order: after a failure, it writes none of the later ones.
 
     The file is identified by the name of the flow and the id of this node, on this machine. So give
     flows different names, and pin a deployment to its worker.
@@ -372,7 +372,8 @@ class OutboxForwarder(Forwarder):
         configs: list[Any] = [config for _, config in self._ctx.receivers(self._ctx.id)]
         if self._at_once > 1 or [builtin_type(config) for config in configs] != ["sql"]:
             return False
-        return bool(configs[0].transaction == "message" and not configs[0].table_names())
+        sql = configs[0]  # a stop repeats the series in flight, so it must skip what it has written
+        return bool(sql.exactly_once and sql.transaction == "message" and not sql.table_names())
 
     async def _remove_finished(self) -> None:
         if self._finished and any(
