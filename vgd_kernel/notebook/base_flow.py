@@ -847,6 +847,11 @@ class BaseFlow(FlowDocument):
         """The most recent run started by `run`, unless it has been stopped."""
         return self._run if self._run is not None and self._run.running else None
 
+    @property
+    def last_run(self) -> LiveRun | None:
+        """The run that `run` started last, even if it has ended or raised an error."""
+        return self._returned_run
+
     def run(
         self,
         *,

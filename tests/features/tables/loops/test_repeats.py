@@ -45,6 +45,19 @@ def test_chosen_items_run_again_and_append_nothing_twice():
         run.repeat_items(0)
 
 
+def test_a_run_that_raised_can_repeat_an_item_and_names_the_others_that_run():
+    write(a=1, b="x", c=3)
+    flow = Flow()
+    flow.for_each_file("in-*.csv").read_table().add_column(km=col("km") / 1).collect()
+    with pytest.raises(RunFailedError):
+        flow.run(wait=True)
+    assert flow.last_run.items()["state"].tolist() == ["done", "failed", "done"]
+    write(b=2, c=30)
+    run = flow.last_run.repeat_items(1)
+    assert ran(run) == [1, 2]
+    assert any("1 item that you did not choose" in each.text for each in run.logs())
+
+
 def test_run_on_the_canvas_repeats_the_failed_items():
     write(a=1, b="x", c="x")
     flow = Flow()

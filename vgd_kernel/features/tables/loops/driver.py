@@ -131,6 +131,12 @@ class Round:
         if self._reused_count or self._node.reuse:
             total, waiting = counted(len(self.records), "item"), self._counts["waiting"]
             self._ctx.log(f"Reused {self._reused_count:,} of {total}; {waiting:,} to run.")
+        if repeats.chosen and (others := self._counts["waiting"] - len(repeats.chosen)) > 0:
+            self._ctx.log(
+                f"The run includes {counted(others, 'item')} that you did not choose. Such an item "
+                "had not finished, or its values, steps or files have changed.",
+                level="warn",
+            )
 
     def _with_bucket(self, body: Body) -> Body:
         """Give a *read table* without settings of its own the access to the loop's bucket."""
