@@ -50,6 +50,7 @@ PROCESS_VARIABLES = {
     SERVER_FOLDER_VARIABLE: "Folder whose `vgd.toml` a job's run inherits. Set by the job.",
     "VGD_WRITTEN": "File that lists the files that a job's run writes. Set by file-triggered jobs.",
     "VGD_RETRY_OF": "ID of the run that a retry from a node continues. Set by the job.",
+    "VGD_REPEAT_ITEMS": "The items of loops that a run repeats, as JSON. Set by the job.",
     "VGD_FILLS": "IDs of the failed runs for the same past due time. Set by the job.",
     "VGD_NEW_RUN": "Present if a run may append other rows than those runs did. Set by the job.",
     "VGD_WATERMARKS": "File with the watermarks of a job's incremental loads. Set by the job.",
