@@ -6,7 +6,7 @@ import { useContext, useLayoutEffect, useMemo, useState, type JSX } from 'react'
 import { typedText } from '../../../model/entry.js';
 import { useEditor, useSnapshot } from '../../../canvas/context.js';
 import { bucketsOf } from '../model/buckets.js';
-import { plainValue } from '../model/notation.js';
+import { editedValue, plainValue } from '../model/notation.js';
 import { completeExpression, tableOf, type Column } from '../model/tables.js';
 import { CodeText } from '../../../canvas/form/CodeText.js';
 import { SelectInput, TextInput, type InputProps } from '../../../canvas/form/inputs.js';
@@ -29,6 +29,7 @@ export function TableInput(props: TableInputProps): JSX.Element {
   const eligible = columns.filter(({ type }) => !field.types[0] || field.types.includes(type));
   const counts = Object.entries(table?.values ?? {}).find(([of]) => of === draft[field.of]);
   const values = (counts?.[1] ?? []).map(([text, count]): Option => [text, `${count}×`]);
+  const notation = table?.notations?.[typedText(draft[field.of])] ?? '';
   switch (field.widget) {
     case 'column': {
       if (!table) return <TextInput {...props} placeholder={field.empty} />;
@@ -58,13 +59,11 @@ export function TableInput(props: TableInputProps): JSX.Element {
         />
       );
     }
-    case 'value': {
-      const notation = table?.notations?.[typedText(draft[field.of])] ?? '';
+    case 'value':
       return <ValueInput {...props} options={values} notation={notation} />;
-    }
     case 'values':
       if (!counts) return <TextsInput {...props} />;
-      return <Checks {...props} options={values} empty={field.empty} isOpen />;
+      return <Checks {...props} options={values} empty={field.empty} notation={notation} isOpen />;
     case 'replacements':
       return draft['action'] === 'replace' ? <Replacements {...props} /> : <TextInput {...props} />;
     case 'expression':
@@ -204,12 +203,12 @@ function ValueInput(
   const { value, notation, onChange } = props;
   const [typed, setTyped] = useState('');
   const text = typedText(value);
-  const plain = plainValue(text, notation);
+  const plain = plainValue(typed, notation);
   // not in the handler, because the preview may bring the notation after the last key
   useLayoutEffect(() => {
-    if (plain !== text) onChange(plain);
-  }, [plain, text, onChange]);
-  const shown = plainValue(typed, notation) === text ? typed : text;
+    if (text === typed && text !== plain) onChange(plain);
+  }, [plain, text, typed, onChange]);
+  const shown = plain === text ? typed : editedValue(text, notation);
   return (
     <>
       <SuggestInput
@@ -218,6 +217,10 @@ function ValueInput(
         onChange={next => {
           setTyped(typedText(next));
           onChange(next);
+        }}
+        onPick={picked => {
+          setTyped('');
+          onChange(picked);
         }}
       />
       {shown === text ? null : <p className="vgd-description">Read as {text}</p>}
@@ -258,13 +261,16 @@ interface ChecksProps extends Omit<InputProps, 'onChange'> {
   readonly empty: string;
   /** Also allows the search text itself to be selected. */
   readonly isOpen?: boolean;
+  /** How the search text is read; see `plainValue`. */
+  readonly notation?: string;
   readonly onChange: (chosen: string[]) => void;
 }
 
 /** A checkbox list. The value is in selection order; items that the table lacks are shown first. */
 function Checks(props: ChecksProps): JSX.Element {
   const { id, value, options, empty, isOpen = false, title, testId, onChange } = props;
-  const [search, setSearch] = useState('');
+  const [typed, setTyped] = useState('');
+  const search = plainValue(typed, props.notation ?? '');
   const chosen = Array.isArray(value) ? value.map(typedText) : [];
   const known = new Set(options.map(([text]) => text));
   const others = [...new Set(isOpen && search ? [...chosen, search] : chosen)]
@@ -278,14 +284,15 @@ function Checks(props: ChecksProps): JSX.Element {
       {options.length > FEW ? (
         <input
           type="search"
-          value={search}
+          value={typed}
           placeholder="Search"
           aria-label={`Search ${title}`}
           onChange={event => {
-            setSearch(event.target.value);
+            setTyped(event.target.value);
           }}
         />
       ) : null}
+      {search === typed ? null : <p className="vgd-description">Read as {search}</p>}
       <div className="vgd-checks vgd-nodes vgd-columns">
         {shown.map(([text, note], index) => (
           <label key={index}>

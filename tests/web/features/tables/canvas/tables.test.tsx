@@ -15,6 +15,7 @@ const PALETTE = parsePalette([
     schema: {
       properties: {
         column: widget('column', ''),
+        limit: widget('value', '', { of: 'column' }),
         among: widget('values', [], { of: 'column' }),
         drawn: widget('columns', '', { types: ['number'] }),
         separator: widget('guessed', '', { labels: { ';': 'semicolon' } })
@@ -61,6 +62,40 @@ describe('a form that knows the table', () => {
     });
     fireEvent.click(screen.getByTestId('form-done'));
     expect(doc.getSnapshot().byId.get('s')).toMatchObject(chosen);
+  });
+
+  const price = Array.from({ length: 9 }, (_, at) => [`${at + 1}.125`, 1]);
+  const WITH_COMMAS = {
+    ...ANSWER,
+    inputs: { '': { ...TABLE, values: { price }, notations: { price: ',' } } }
+  };
+
+  it.each([
+    ['12.000', '12000'],
+    ['1,500', '1.5'],
+    ['2,125', '2.125']
+  ])('reads %s as the file does, also in a list of values', async (typed, plain) => {
+    const { doc } = openForm(WITH_COMMAS, { column: 'price' });
+    fireEvent.change(field('limit'), { target: { value: typed } }); // before the preview
+    await screen.findByText(`Read as ${plain}`);
+    expect(field('limit')).toHaveProperty('value', typed);
+    const list = within(field('among'));
+    fireEvent.change(list.getByRole('searchbox'), { target: { value: typed } });
+    expect(field('among').textContent).toContain(`Read as ${plain}`);
+    fireEvent.click(list.getByText(plain));
+    fireEvent.click(screen.getByTestId('form-done'));
+    expect(doc.getSnapshot().byId.get('s')).toMatchObject({ limit: plain, among: [plain] });
+  });
+
+  it('takes the point of a stored or picked value for no thousands separator', async () => {
+    const { doc } = openForm(WITH_COMMAS, { column: 'price', limit: '3.125' });
+    await screen.findByText('Read as 3.125');
+    expect(field('limit')).toHaveProperty('value', '3,125');
+    fireEvent.change(field('limit'), { target: { value: '1.125' } });
+    await screen.findByText('Read as 1125');
+    fireEvent.change(field('limit-choices'), { target: { value: 0 } });
+    fireEvent.click(screen.getByTestId('form-done'));
+    expect(doc.getSnapshot().byId.get('s')?.['limit']).toBe('1.125');
   });
 
   it('lists the columns that the node offers in place of those of its first table', async () => {
