@@ -137,6 +137,7 @@ def watched_pandas(page: Page) -> Locator:
     command(page, "vgd:watch-pandas")
     page.get_by_test_id("finding").filter(has_text="merge").first.click()
     expect(page.get_by_test_id("data-grid")).to_be_visible()
+    fit(page.get_by_test_id("flow-editor"))
     return page.locator("#jp-main-vsplit-panel")
 
 
@@ -248,6 +249,10 @@ def plant(page: Page) -> Locator:
     editor = page.get_by_test_id("flow-editor").filter(has=page.get_by_test_id("place-score"))
     editor.get_by_test_id("tool-palette").click()
     expect(editor.get_by_test_id("status-technician")).to_contain_text("waiting")
+    # The median counts from the start, when readings waited for the model to load.
+    steady = re.compile(r"p50\s[\d.]+\s[mµ]s")
+    expect(editor.get_by_test_id("figures-score")).to_contain_text(steady, timeout=2 * TIMEOUT_MS)
+    page.wait_for_timeout(20_000)  # until those readings are a minority
     return fit(editor)
 
 
