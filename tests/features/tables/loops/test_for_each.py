@@ -78,6 +78,19 @@ def test_files_are_read_one_by_one_and_joined_with_one_lookup_table(run_in):
     assert run.logs() == []
 
 
+def test_a_function_gets_a_table_from_outside_beside_its_values():
+    def scale(df, factor):
+        return df[["km"]].head(1) * factor
+
+    flow = Flow()
+    table = trips(flow)
+    for step in (
+        flow.for_each(factor=[7]).pipe(scale, table),
+        flow.for_each(factor=[7]).pipe(scale, df=table),
+    ):
+        assert rows(step.collect().output()) == [[7, 7]]
+
+
 def test_groups_come_in_the_order_of_their_first_rows():
     result = trips().for_each("month").group_rows(km=col("km").sum()).collect().output()
     assert rows(result) == [[2, 4], [1, 6], [3, 5]]

@@ -232,9 +232,11 @@ class Pipe(PythonCodeNode):
         async def call_for_item(*tables: Any, **named_tables: Any) -> Any:
             item = current_item()
             values = {x: item.values[x] for x in declared if x in item.values} if item else {}
-            if not values.keys().isdisjoint(positional[: len(tables)]):
+            if item and not {*values, *self.named_tables}.isdisjoint(positional[: len(tables)]):
                 # A value is never a table, so the tables go to the other required parameters.
-                free = (name for name in required if name not in (*values, *taken))
+                free = [name for name in required if name not in (*values, *taken)]
+                if len(tables) > len(free):  # the first is the item, which it has as values
+                    tables = tables[1:]
                 tables, named_tables = (), named_tables | dict(zip(free, tables, strict=False))
             return await call(*tables, **named_tables, **clone_value(values))
 
