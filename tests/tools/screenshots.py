@@ -299,7 +299,7 @@ PICTURES = (
     Picture("2_data/4_api_load", "job.run()", side_bar("jobs")),
     Picture("2_data/5_pipelines", "monday.run()", side_bar("jobs")),
     Picture("2_data/6_stale", "late.draw()", job_map),
-    Picture("2_data/7_for_each", "sweep.run(", data_panel("scores", "out")),
+    Picture("2_data/7_for_each", "sweep.run("),
     Picture("3_automation/1_routing", "import msg", form("add GDP")),
     Picture("3_automation/2_deploy", "deployment.frame(", side_bar("cluster")),
     Picture("3_automation/3_rollouts", ".follow()", flow_details("shop")),
