@@ -109,7 +109,7 @@ def test_a_loop_is_one_node():
         "parts = []\nfor k, part in df.groupby('k'):\n    parts.append(part.head(1).copy())\n"
         "pd.concat(parts)"
     )
-    source, first, second, joined = recording.steps
+    source, _missed, first, second, joined = recording.steps
     assert (first.node, first.operation.kind) == (second.node, "loop")
     assert first.inputs == second.inputs == (source,)
     assert joined.inputs == (first, second)
@@ -121,7 +121,7 @@ def test_a_call_is_one_node_with_the_tables_that_it_reads_and_changes():
         "def join(table):\n    table['z'] = table.k\n    return table.merge(other).dropna()\n"
         "joined = join(df)"
     )
-    source, _, other, joined, changed = recording.steps
+    source, _, other, _missed, joined, changed = recording.steps
     assert (joined.code, joined.inputs, joined.node) == ("join(df)", (source, other), changed.node)
     assert recording.variables["df"] is changed
 

@@ -15,7 +15,7 @@ from typing import Any
 from vgd_kernel.features.jobs.run_history.indexing import FORMAT
 from vgd_kernel.features.jobs.run_history.stored import INDEX, StoredRun
 from vgd_kernel.features.jobs.run_history.writer import new_history_folder
-from vgd_kernel.features.tables.watching.entries import entries_of
+from vgd_kernel.features.tables.watching.entries import entries_of, place_text
 from vgd_kernel.services.run_record import HISTORY
 from vgd_kernel.system.files import write_atomic
 
@@ -96,7 +96,7 @@ def _flow(steps: Sequence[Json], fault: str) -> list[Json]:
 
 
 def _place(step: Json) -> str:
-    return f"cell {step['cell']}, line {step['line']}"
+    return place_text(step, f"cell {step['cell']}")
 
 
 def _digest(text: str) -> str:

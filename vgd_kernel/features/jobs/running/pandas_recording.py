@@ -50,8 +50,11 @@ class PandasRecording:
             return
         with self._guarded():
             summary = self._evaluate(f"{_MODULE}.report(check={state != 'interrupted'})")
+            for cell in summary["cell_names"]:  # a later step may be in one of its functions
+                self._cell_numbers.setdefault(cell, number)
             for step in summary["steps"]:
-                step["cell"] = self._cell_numbers.setdefault(step["id"], number)
+                if step["cell"]:
+                    step["cell"] = self._cell_numbers.setdefault(step["cell"], number)
                 for key in ("code", "columns"):
                     step[key] = masked(step[key], self._secrets)
                 for finding in step["findings"]:  # it may name a column

@@ -17,7 +17,7 @@ HELP = "run a pandas script or notebook, and print its steps and findings to sta
 PERMISSION = ""
 
 _CODE_WIDTH = 72
-_NO_STEPS = "The bodies of functions, such as main(), are not watched."
+_NO_STEPS = "Nothing was checked, because only pandas is watched."
 
 Json = Mapping[str, Any]
 
@@ -100,9 +100,9 @@ def _exit_code(error: BaseException | None) -> int:
 def _report(summary: Json, cells: Mapping[str, int] | None) -> Iterator[str]:
     """Yield a table of the steps, and then the findings."""
     steps = summary["steps"]
-    places = [f"{cells[step['cell']]}:{step['line']}" if cells else step["line"] for step in steps]
+    places = [_place(step, cells) for step in steps]
     heading = "CELL:LINE" if cells else "LINE"
-    width = max(len(str(place)) for place in (heading, *places))
+    width = max(len(place) for place in (heading, *places))
     yield ""
     if steps:
         yield f"{heading:>{width}}  {'ROWS':>11}  {'RELATION':8}  CODE"
@@ -120,6 +120,11 @@ def _report(summary: Json, cells: Mapping[str, int] | None) -> Iterator[str]:
     yield from findings
     if summary["fault"]:
         yield f"The recording ended early: {summary['fault']}"
+
+
+def _place(step: Json, cells: Mapping[str, int] | None) -> str:
+    cell_or_module = (cells or {}).get(step["cell"]) if step["cell"] else step["file"]
+    return f"{cell_or_module}:{step['line']}" if cell_or_module else str(step["line"])
 
 
 def _label(step: Json) -> str:

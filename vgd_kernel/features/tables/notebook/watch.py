@@ -21,6 +21,7 @@ from vgd_kernel.features.tables.watching.findings import (
 from vgd_kernel.features.tables.watching.recording.kernel import watch_kernel
 from vgd_kernel.features.tables.watching.recording.programs import run_notebook, run_script
 from vgd_kernel.features.tables.watching.relations import relation_of
+from vgd_kernel.features.tables.watching.relations.unwatched import REASONS
 from vgd_kernel.features.tables.watching.steps import Recording, Step
 from vgd_kernel.features.tables.watching.summary import summary_of
 from vgd_kernel.model.errors import FlowError
@@ -31,6 +32,8 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.rows_by_source import RowsBySource
 
 NOT_CHECKED = "not checked"
+
+_NO_STEPS = "Nothing was checked, because no step of pandas was recorded."
 
 
 class WatchedStep:
@@ -94,7 +97,8 @@ class WatchedCode:
         """Return a row for each step, with its line, code, relation and number of rows.
 
         The relation says how its rows relate to those of its inputs: ``source``, ``same``,
-        ``chosen``, ``paired``, ``grouped``, ``reshaped``, ``appended`` or ``unknown``.
+        ``chosen``, ``paired``, ``grouped``, ``reshaped``, ``appended`` or ``unknown``. ``file`` and
+        ``function`` say where the line is.
         """
         rows = [
             (
@@ -104,31 +108,40 @@ class WatchedCode:
                 step.row_count,
                 step.variable or "",
                 step.is_stale,
+                step.place.file,
+                step.place.function,
             )
             for step in self._complete().steps
         ]
-        table = pd.DataFrame(
-            rows, columns=["line", "code", "relation", "rows", "variable", "stale"]
-        )
-        return table.rename_axis("step")
+        columns = ["line", "code", "relation", "rows", "variable", "stale", "file", "function"]
+        return pd.DataFrame(rows, columns=columns).rename_axis("step")
 
     def findings(self) -> pd.DataFrame:
         """Return a row for each finding, with its line, kind, number of rows, text and step.
 
-        A step whose findings cannot be computed has a row of the kind ``not checked``.
+        A step whose findings cannot be computed has a row of the kind ``not checked``, and so has
+        a recording that has ended without a step. ``file`` and ``function`` say where the line is.
         """
-        rows = [
-            (step.place.line, finding.kind, finding.count, finding.text, number)
-            if finding
-            else (step.place.line, NOT_CHECKED, None, _why_unchecked(step), number)
-            for number, step, finding in self._findings()
-        ]
-        table = pd.DataFrame(rows, columns=["line", "kind", "rows", "text", "step"])
+        rows: list[tuple[Any, ...]] = []
+        for number, step, finding in self._findings():
+            place = step.place
+            facts = (
+                (finding.kind, finding.count, finding.text)
+                if finding
+                else (NOT_CHECKED, None, _why_unchecked(step))
+            )
+            rows.append((place.line, *facts, number, place.file, place.function))
+        if self._has_seen_nothing():
+            rows.append((None, NOT_CHECKED, None, _NO_STEPS, None, "", ""))
+        columns = ["line", "kind", "rows", "text", "step", "file", "function"]
+        table = pd.DataFrame(rows, columns=columns)
         return table.astype({"rows": "Int64"})
 
     def finding_rows(self, index: int) -> pd.DataFrame:
         """Return the rows that a finding is about, given its index in `findings`."""
         findings = self._findings()
+        if self._has_seen_nothing():
+            raise FlowError(_NO_STEPS)
         if not -len(findings) <= index < len(findings):
             raise IndexError(
                 f"There is no finding {index}; findings() has {counted(len(findings), 'row')}."
@@ -179,6 +192,9 @@ class WatchedCode:
             raise FlowError(f"The recording is incomplete: {self._recording.fault}")
         return self._recording
 
+    def _has_seen_nothing(self) -> bool:
+        return not (self._recording.is_active or self._recording.steps)
+
     def _findings(self) -> list[tuple[int, Step, Finding | None]]:
         """Return each finding with its step and that step's number; None for an unchecked step."""
         items: list[tuple[int, Step, Finding | None]] = []
@@ -189,7 +205,8 @@ class WatchedCode:
 
 
 def _why_unchecked(step: Step) -> str:
-    reason = relation_of(step).reason or "a table that it needs is no longer in memory"
+    reason = REASONS.get(step.operation.kind) or relation_of(step).reason
+    reason = reason or "a table that it needs is no longer in memory"
     return f"This step was not checked, because {reason}."
 
 

@@ -80,7 +80,7 @@ def _fields(steps: Sequence[Mapping[str, Any]], cell_names: Mapping[str, str]) -
         "name": " ".join(code.split()).replace(" .", ".")[:_MAX_LABEL_CHARS],
         "summary": ", ".join(map(_table_text, steps)),
         "code": code,
-        "place": ", ".join(filter(None, (cell_names.get(first["cell"]), f"line {first['line']}"))),
+        "place": place_text(first, cell_names.get(first["cell"], "")),
         "relation": first["relation"],
         "columns": ", ".join(first["columns"]),
         "isStale": any(step["is_stale"] for step in steps),
@@ -92,6 +92,13 @@ def _fields(steps: Sequence[Mapping[str, Any]], cell_names: Mapping[str, str]) -
     if len(steps) > 1:
         fields["outputLabels"] = [_table_text(step) for step in steps]
     return fields
+
+
+def place_text(step: Mapping[str, Any], cell_name: str) -> str:
+    """Say where a step is written, as in ``cell [3], line 2`` or ``lib.py, line 7, in clean``."""
+    function = f"in {step['function']}" if step["function"] else ""
+    parts = (cell_name if step["cell"] else step["file"], f"line {step['line']}", function)
+    return ", ".join(filter(None, parts))
 
 
 def _table_text(step: Mapping[str, Any]) -> str:

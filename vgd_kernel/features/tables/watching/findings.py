@@ -20,6 +20,7 @@ from vgd_kernel.features.tables.watching.relations.relation import Relation, req
 from vgd_kernel.features.tables.watching.relations.request import GONE, Request, as_frame
 from vgd_kernel.features.tables.watching.relations.silence import silenced
 from vgd_kernel.features.tables.watching.relations.step_cache import StepCache
+from vgd_kernel.features.tables.watching.relations.unwatched import REASONS
 from vgd_kernel.features.tables.watching.steps import Recording, Step
 from vgd_kernel.model.errors import FlowError
 
@@ -105,7 +106,7 @@ def check_before_dropping(recording: Recording) -> None:
 
 def _computed(step: Step) -> tuple[Finding, ...] | None:
     request = Request(step)
-    if request.operation.kind in ("loop", "call", "unseen"):
+    if request.operation.kind in REASONS:
         return None  # whatever it merges, groups or converts is out of sight
     with silenced():
         findings = list(_of_conversions(step))

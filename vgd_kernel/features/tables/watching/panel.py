@@ -19,6 +19,7 @@ from vgd_kernel.features.tables.watching.step_lineage import (
     StepLineage,
     WatchedTable,
     finding_view,
+    table_of,
     views_of,
 )
 from vgd_kernel.features.tables.watching.steps import Recording, Step, Table
@@ -71,6 +72,8 @@ class RecordedData:
         steps = self.steps_at(node)
         if not steps:
             return None
+        if steps[0].operation.kind == "missed":
+            table_of(steps[0])  # raises the reason
         outputs = [self._port(step, port) for port, step in enumerate(steps)]
         if not any(outputs):
             raise FlowError(

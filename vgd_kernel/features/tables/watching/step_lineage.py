@@ -57,6 +57,8 @@ def label_of(step: Step) -> str:
 def table_of(step: Step) -> Any:
     """Return a step's recorded table or Series, which must not be changed."""
     table = step.table
+    if step.operation.kind == "missed":
+        raise FlowError(f'"{label_of(step)}" ran in code that was not watched, so it has no table.')
     if table is None:
         raise FlowError(
             f'The table of "{label_of(step)}" was dropped to save memory. Run its code again.'

@@ -55,6 +55,8 @@ def _step(recording: Recording, step: Step, *, check: bool) -> Json:
         "operation": step.operation.name or step.operation.kind,
         "variable": step.variable or "",
         "cell": place.cell,
+        "file": place.file,
+        "function": place.function,
         "line": place.line,
         "column": place.column,
         "end_line": place.end_line,

@@ -10,5 +10,6 @@ is not watched can change a table, so a table is compared with its snapshot when
 
 - `recorder`: turns values into steps. `snapshots`: their copies, within the memory limit.
 - `cells`: replaces the steps of a cell that runs again. `files`: the files that pandas opens.
+- `missed`: notices what runs out of sight. `sources`: the text of the project's code.
 - `kernel`: watches an IPython shell. `programs`: runs a script or a notebook.
 """

@@ -7,7 +7,7 @@ from typing import Any
 
 from vgd_kernel.features.tables.watching.recording import cells
 from vgd_kernel.features.tables.watching.recording.recorder import Recorder
-from vgd_kernel.features.tables.watching.recording.rewrite import Source
+from vgd_kernel.features.tables.watching.recording.sources import Source
 from vgd_kernel.features.tables.watching.steps import Recording
 
 # IPython gives a transformer neither the text of its tree nor its purpose, so both come from the

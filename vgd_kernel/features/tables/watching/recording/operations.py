@@ -19,7 +19,7 @@ from vgd_kernel.features.tables.watching.steps import (
     Table,
 )
 
-_CONVERSIONS = ("astype", "cut", "map", "qcut", "to_datetime", "to_numeric", "to_timedelta")
+CONVERSIONS = ("astype", "cut", "map", "qcut", "to_datetime", "to_numeric", "to_timedelta")
 _BEFORE_LINK = re.compile(r"(?:[\s)\\]|#.*)*")
 
 
@@ -84,7 +84,7 @@ def conversion_of(site: Site, operation: Operation, result: Table) -> Conversion
     if name == "apply" and isinstance(first, OfPandas):
         name = first.name
     source = first if operation.kind == "function" else operation.receiver
-    if name not in _CONVERSIONS or operation.pending or not isinstance(source, Step | Column):
+    if name not in CONVERSIONS or operation.pending or not isinstance(source, Step | Column):
         return None
     before = source.table if isinstance(source, Step) else source.values
     if before is None or before.shape != result.shape:

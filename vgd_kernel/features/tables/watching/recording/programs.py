@@ -19,7 +19,7 @@ from typing import Any
 
 from vgd_kernel.features.tables.watching.recording.kernel import watch_kernel
 from vgd_kernel.features.tables.watching.recording.recorder import Recorder
-from vgd_kernel.features.tables.watching.recording.rewrite import Source
+from vgd_kernel.features.tables.watching.recording.sources import Source
 from vgd_kernel.features.tables.watching.recording.values import is_a
 from vgd_kernel.features.tables.watching.steps import Recording
 
@@ -62,7 +62,7 @@ def _compile(recorder: Recorder, name: str, content: bytes, filename: str) -> An
     with recorder.guard():
         text = decode_source(content)
         recorder.begin_cell(name, text)
-        recorder.rewrite(tree, Source(name, text))
+        recorder.rewrite(tree, Source(name, text, file=name))
     runnable = tree if recorder.recording.is_active else content
     return compile(runnable, filename, "exec", dont_inherit=True)
 

@@ -8,25 +8,28 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from functools import partial
+from types import FrameType
 from typing import Any
 
 import pandas as pd
 
 from vgd_kernel.features.tables.watching.recording import cells, taps, values
 from vgd_kernel.features.tables.watching.recording.files import OpenedFiles
+from vgd_kernel.features.tables.watching.recording.missed import MissedCalls
 from vgd_kernel.features.tables.watching.recording.operations import (
     assignment_of,
     conversion_of,
     label_of,
     operation_of,
 )
-from vgd_kernel.features.tables.watching.recording.rewrite import Rewriter, Site, Source
+from vgd_kernel.features.tables.watching.recording.rewrite import Rewriter, Site
 from vgd_kernel.features.tables.watching.recording.snapshots import (
     Snapshots,
     copy_table,
     has_same_cells,
     rows_token,
 )
+from vgd_kernel.features.tables.watching.recording.sources import Source, Sources
 from vgd_kernel.features.tables.watching.recording.values import ARRAYS, TABLES, Pending, is_a
 from vgd_kernel.features.tables.watching.steps import (
     Call,
@@ -80,6 +83,10 @@ class Recorder:
         self._objects = values.Objects()
         self._snapshots = Snapshots(self.recording, self._drop)
         self._opened = OpenedFiles()
+        self._sources = Sources()
+        self._missed = MissedCalls()
+        self._missed_places: set[Place] = set()
+        self._frame_id = 0
         self._rows: weakref.WeakKeyDictionary[Step, object] = weakref.WeakKeyDictionary()
         self._statement = _Statement()
         self._cell: str | None = None
@@ -108,25 +115,37 @@ class Recorder:
         self.recording.cells[cell] = []
         self.recording.cell_files[cell] = []
         self.recording.sources[cell] = text
+        self._sources.begin_cell(cell)
         self._opened.start()
+        self._missed.start()
 
     def rewrite(self, tree: ast.Module, source: Source) -> None:
         if not self._statement.is_loop:  # a magic in a loop's body belongs to the loop
+            self._sources.add(source)
             Rewriter(source, partial(taps.register, self)).rewrite(tree)
 
     def end_cell(self) -> None:
         taps.release(self)
         self._opened.stop()
+        self._missed.stop()
         self._statement = _Statement()
         self._growing = None
         with self.guard():
             if self._cell is not None:
                 self._take_files()
+                self._add_missed()
+                self._missed_places.clear()
                 cells.link_previous(self.recording.cells[self._cell], self._retired)
             self._cell, self._retired = None, []
             with _without_warnings():
                 for listener in list(self.recording.on_change):
                     listener()
+
+    def resume(self, frame: FrameType) -> None:
+        """Note that a frame of watched code is running again."""
+        self._frame_id = id(frame)
+        self._missed.expected = None
+        self._add_missed()
 
     def enter(self, site: Site, names: Names) -> None:
         """Begin a statement."""
@@ -162,6 +181,15 @@ class Recorder:
 
     def see(self, site: Site, value: Any, names: Names) -> None:
         """Record the value of an expression."""
+        self._record(site, value, names)
+        if site.call is not None and site.is_last and self._calls_pandas(site.call):
+            self._missed.expected = self._frame_id
+
+    def _calls_pandas(self, call: Site) -> bool:
+        receiver = call.receiver
+        return receiver is not None and values.is_of_pandas(self._statement.operands.get(receiver))
+
+    def _record(self, site: Site, value: Any, names: Names) -> None:
         operands = self._statement.operands
         if site.receiver is not None and operands.get(site.receiver) is values.ANSWER:
             operands[site] = values.ANSWER
@@ -382,6 +410,18 @@ class Recorder:
         steps.append(step)
         self._growing = None
         return step
+
+    def _add_missed(self) -> None:
+        for call in self._missed.take():
+            assert self._cell is not None
+            steps, place = self.recording.cells[self._cell], call.place(self._sources)
+            if place not in self._missed_places:
+                self._missed_places.add(place)
+                id, code = f"{self._cell}:{len(steps) + 1}", f"{call.name}(…)"
+                operation = Operation("missed", call.name)
+                steps.append(
+                    Step(id, place, code, operation, (), call.row_count, (), Snapshot(None), id)
+                )
 
     def _claim(
         self, place: Place, operation: Operation

@@ -9,12 +9,12 @@ Original nodes keep their positions, so warnings and tracebacks point where they
 """
 
 import ast
-import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from vgd_kernel.features.tables.watching.recording import taps
+from vgd_kernel.features.tables.watching.recording.sources import Source
 from vgd_kernel.features.tables.watching.steps import Kind, Place
 
 _COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
@@ -26,16 +26,6 @@ _LITERALS = (
     *(ast.List, ast.Tuple, ast.Set, ast.Dict),
     *_COMPREHENSIONS,
 )
-
-
-@dataclass(frozen=True, slots=True)
-class Source:
-    """The text of a syntax tree, and its offset in its cell, as under ``%%time``."""
-
-    cell: str
-    text: str
-    line_offset: int = 0
-    column_offset: int = 0
 
 
 @dataclass(eq=False)
@@ -53,6 +43,8 @@ class Site:
         root: The variable whose item or attribute a statement assigns; "" if it is nested deeper.
         role: ``formula`` within a key or ``assign``; ``stored`` within the value of an item or an
             attribute, which is a formula if that belongs to a table.
+        call: The call that it is the function, the receiver or an argument of.
+        is_last: Whether that call begins as soon as it has been evaluated.
         is_changed: Whether its value is about to be changed in place.
     """
 
@@ -70,6 +62,8 @@ class Site:
     indent: int = 0
     root: str | None = None
     role: Literal["result", "formula", "stored"] = "result"
+    call: Site | None = None
+    is_last: bool = False
     is_receiver: bool = False
     is_changed: bool = False
 
@@ -79,7 +73,6 @@ class Rewriter:
 
     def __init__(self, source: Source, register: Callable[[Site], int]) -> None:
         self._source = source
-        self._lines = re.split(r"\r\n|\r|\n", source.text)
         self._register = register
         self._role: Literal["result", "formula", "stored"] = "result"
 
@@ -230,6 +223,11 @@ class Rewriter:
             each.value = self._argument(site, each.value, each.arg or "**", is_formula=is_formula)
             if each.arg == "inplace" and site.receiver is not None:
                 site.receiver.is_changed = True
+        if site.receiver is not None:
+            operands = [site.receiver, *(each for _, each in site.args if each.kind != "constant")]
+            for operand in operands:
+                operand.call = site
+            operands[-1].is_last = True
         return rewritten
 
     def _argument(
@@ -255,22 +253,9 @@ class Rewriter:
         return site
 
     def _site(self, kind: Any, node: ast.expr | ast.stmt, name: str = "") -> Site:
-        lines = self._lines[node.lineno - 1 : node.end_lineno]
-        column = _characters(lines[0], node.col_offset)
-        end_column = _characters(lines[-1], node.end_col_offset)
-        lines[-1] = lines[-1][:end_column]
-        lines[0] = lines[0][column:]
-        source = self._source
-        place = Place(
-            source.cell,
-            node.lineno + source.line_offset,
-            column + source.column_offset,
-            node.lineno + len(lines) - 1 + source.line_offset,
-            end_column + source.column_offset,
-        )
-        return Site(
-            kind, place, "\n".join(lines), name, indent=source.column_offset, role=self._role
-        )
+        source, end = self._source, (node.end_lineno, node.end_col_offset)
+        place, code = source.locate((node.lineno, node.col_offset), end, "")
+        return Site(kind, place, code, name, indent=source.column_offset, role=self._role)
 
     def _block(self, site: Site, node: ast.stmt) -> ast.stmt:
         manager = self._call("Block", site, node)
@@ -324,7 +309,3 @@ def _read_names(node: ast.AST, assigned: set[str]) -> Iterator[str]:
     first.append(node.value if isinstance(node, ast.Assign) else None)
     for child in dict.fromkeys([*filter(None, first), *ast.iter_child_nodes(node)]):
         yield from _read_names(child, assigned)
-
-
-def _characters(line: str, byte_count: int | None) -> int:
-    return len(line.encode()[:byte_count].decode(errors="ignore"))

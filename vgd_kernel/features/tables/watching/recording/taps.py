@@ -72,4 +72,5 @@ def _notify(number: int, action: Callable[[Recorder, Site, Mapping[str, Any]], N
     recorder, site = entry
     frame = sys._getframe(2)
     with recorder.guard():
+        recorder.resume(frame)
         action(recorder, site, ChainMap(frame.f_locals, frame.f_globals))

@@ -85,6 +85,11 @@ def is_a(value: Any, types: type | tuple[type, ...]) -> bool:
     return issubclass(type(value), types)
 
 
+def is_of_pandas(recorded: Any) -> bool:
+    """Tell whether the methods of a recorded value, or its own call, are those of pandas."""
+    return recorded is ANSWER or isinstance(recorded, Step | Column | Pending | OfPandas)
+
+
 def is_intermediate(value: Any) -> bool:
     """Tell whether a result of pandas is an object such as a grouping, an indexer or ``.str``."""
     is_internal = type(value).__module__.startswith(("pandas.core.", "pandas.api.typing"))

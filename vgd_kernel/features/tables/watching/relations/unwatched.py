@@ -12,15 +12,16 @@ from vgd_kernel.features.tables.watching.relations.request import Request, value
 from vgd_kernel.features.tables.watching.relations.same import identity
 
 REASONS = {
-    "loop": "the inside of a loop is not watched",
-    "call": "the inside of a function is not watched",
+    "loop": "the inside of its loop was not watched",
+    "call": "the inside of its function was not watched",
+    "missed": "it ran in code that was not watched",
     "unseen": "code that was not watched has made or changed the table",
 }
 
 
 def unwatched(request: Request) -> Relation:
     step, operation = request.step, request.operation
-    if not step.inputs and operation.kind != "unseen":  # such as a function that loads a file
+    if not step.inputs and operation.kind in ("loop", "call"):  # as one that loads a file
         return Relation("source", reason=REASONS[operation.kind])
     for source in step.inputs:
         table = value_of(source)

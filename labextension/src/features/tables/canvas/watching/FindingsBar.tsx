@@ -18,6 +18,7 @@ export function FindingsBar({ isWatching }: { readonly isWatching: boolean }): J
   const uncheckedCount = steps.filter(step => step['isChecked'] === false).length;
   const stale = steps.filter(step => step['isStale'] === true);
   const [firstStale] = stale;
+  const none = uncheckedCount > 0 ? 'Not fully checked' : 'No findings';
   const state = [
     counted(steps.length, 'step'),
     uncheckedCount > 0 ? `${uncheckedCount} not checked` : '',
@@ -36,7 +37,7 @@ export function FindingsBar({ isWatching }: { readonly isWatching: boolean }): J
           }}
         >
           {count > 0 ? <Icon name={isOpen ? 'down' : 'right'} size={12} /> : null}
-          {count > 0 ? counted(count, 'finding') : 'No findings'}
+          {count > 0 ? counted(count, 'finding') : none}
         </button>
         {firstStale ? (
           <button
