@@ -104,10 +104,10 @@ def test_wires_follow_objects_through_containers_and_groupings():
     assert "df" not in recording.variables
 
 
-def test_a_loop_is_one_node():
+def test_a_loop_that_is_not_watched_is_one_node():
     recording = record(
-        "parts = []\nfor k, part in df.groupby('k'):\n    parts.append(part.head(1).copy())\n"
-        "pd.concat(parts)"
+        "parts = []\nfor k, part in df.groupby('k'):\n    global other\n"
+        "    parts.append(part.head(1).copy())\npd.concat(parts)"
     )
     source, _missed, first, second, joined = recording.steps
     assert (first.node, first.operation.kind) == (second.node, "loop")
@@ -115,10 +115,10 @@ def test_a_loop_is_one_node():
     assert joined.inputs == (first, second)
 
 
-def test_a_call_is_one_node_with_the_tables_that_it_reads_and_changes():
+def test_a_call_that_is_not_watched_is_one_node_with_the_tables_that_it_reads_and_changes():
     recording = record(
         "k = df.head(1)\nother = df.head(2)\n"
-        "def join(table):\n    table['z'] = table.k\n    return table.merge(other).dropna()\n"
+        "join = lambda table: table.insert(0, 'z', table.k) or table.merge(other).dropna()\n"
         "joined = join(df)"
     )
     source, _, other, _missed, joined, changed = recording.steps

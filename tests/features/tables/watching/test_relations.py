@@ -72,6 +72,8 @@ def sales_behind(step):
         ("t = sales.copy(); t.sort_values('units', inplace=True); t = t[:2]", "chosen", [[4], [5]]),
         ("n = 3; t = sales.query('units > @n')", "chosen", [[1], [3]]),
         ("t = sales[sales.shop.isin(shops.shop.dropna())]", "chosen", [[1], [4]]),
+        ("t = {k: part for k, part in sales.groupby('shop')}; t = t['a']", "chosen", [[1], [4]]),
+        ("for _, (_, t) in enumerate(sales.groupby('shop').units): pass", "chosen", [[5]]),
         ("t = sales.loc[9]", "chosen", [[4], [5]]),
         ("t = sales.shop.drop_duplicates()", "chosen", [[1], [2], [3], [5]]),
         ("t = sales.set_index('units').reindex([3, 0])", "chosen", [[2], []]),
@@ -121,7 +123,7 @@ def test_the_rows_behind_each_row_follow_from_the_operation(watch, code, name, r
     [
         "t = sales.pipe(lambda d: d.iloc[::-1].set_axis(d.index))",
         "t = sales.reset_index()\n"
-        "for c in ['units']: t.sort_values(c, inplace=True, ignore_index=True)",
+        "sort = lambda c: t.sort_values(c, inplace=True, ignore_index=True)\nsort('units')",
         "t = sales.groupby(lambda label: label % 2).size()",
         "t = sales.groupby('kind', group_keys=False).units.apply(lambda v: v[::-1])",
         "t = sales[['kind']].sample(2, ignore_index=True)",
@@ -199,7 +201,7 @@ def test_a_pivot_that_keeps_empty_keys_has_no_finding(watch):
     assert found(step) == {}
 
 
-def test_the_inside_of_a_function_is_not_checked(watch):
+def test_the_inside_of_a_lambda_is_not_checked(watch):
     assert findings_of(watch("t = sales.pipe(lambda d: d.merge(shops))")["t"]) is None
 
 

@@ -5,6 +5,7 @@ import io
 import linecache
 import subprocess
 import sys
+import textwrap
 import traceback
 import warnings
 from pathlib import Path
@@ -84,6 +85,63 @@ PROGRAMS = {
         "    def __eq__(self, other):\n        print('compared')\n"
         "nosy = Nosy()\nboth = [nosy, df]\nstr(both[1])"
     ),
+    "a warning of the compiler in a loop": (
+        "for n in range(2):\n    print(n is 1)\nprint([n is 1 for n in range(2)])"
+    ),
+    "loops": (
+        "for n in {8, 0, 16, 24}:\n    if n == 8:\n        continue\n    print(n)\nelse:\n"
+        "    print()\n"
+        "while (n := n + 1) < 300:\n    if n == 250:\n        break\nprint(n, {n: n for n in 'ab'})"
+    ),
+    "an error in a late turn": "for n in range(200):\n    df.shape[n // 75]",
+    "an error in a comprehension": "[(df\n  .head()\n  .drop(columns=c)) for c in 'xz']",
+    "the rows of a table that changes": (
+        "for at, row in df.iterrows():\n    df.loc[3, 'x'] += row.x\n"
+        "for value in df['y'].values:\n    df.loc[3, 'y'] = 9\n    print(value)"
+    ),
+    "classes": (
+        "class A:\n    def __init__(self, t):\n        self.t = t.copy()\n"
+        "class B(A):\n    def __init__(self):\n        super().__init__(df)\n        self.__add()\n"
+        "    def __add(self):\n        self.t['z'] = __class__.__name__\nprint(B().t)"
+    ),
+    "closures and globals": (
+        "def counter():\n    n = 0\n    def count():\n        for _ in 'ab':\n"
+        "            nonlocal n\n            global df\n            n += 1\n"
+        "            df = df[1:]\n"
+        "        return n, sorted(locals())\n    return count\nprint(counter()())"
+    ),
+    "generators": (
+        "def parts():\n    try:\n        for n in range(3):\n"
+        "            print((yield df.head(n)))\n"
+        "    finally:\n        print('closed')\nsome = parts()\nnext(some)\nsome.send(1)\n"
+        "del some\n"
+        "other = parts()\nnext(other)\nother.throw(KeyError('k'))"
+    ),
+    "coroutines": (
+        "import asyncio\nasync def top(n):\n    await asyncio.sleep(0)\n    return df.head(n)\n"
+        "async def both():\n    return await asyncio.gather(top(1), top(2))\n"
+        "print(asyncio.run(both()))"
+    ),
+    "threads": (
+        "from concurrent.futures import ThreadPoolExecutor\n"
+        "def parts():\n    for n in range(4):\n        yield df.head(n)\nsome = parts()\n"
+        "with ThreadPoolExecutor(1) as pool:\n"
+        "    print(next(some), pool.submit(next, some).result())\n"
+        "    print(next(some), [pool.submit(list, each).result() for each in (some, parts())])"
+    ),
+    "the code that a library gets": (
+        "import cloudpickle, functools\ndef f(*args):\n    return args, is_own(f)\n"
+        "is_own = lambda f: b'taps' not in cloudpickle.dumps(f.__code__)\n"
+        "print(f(is_own(f)), f(*(is_own(f) for _ in 'a')))\n"
+        "def g():\n    yield\ncached = functools.cache(f)\n"
+        "print(g() and is_own(g), cached(), cached(), is_own(f))\n"
+        "try:\n    f(wrong=1)\nexcept TypeError as error:\n    assert is_own(f), error"
+    ),
+    "recursion": "def fib(n):\n    return n if n < 2 else fib(n - 1) + fib(n - 2)\nprint(fib(18))",
+    "a chained error": (
+        "def f():\n    try:\n        return df['z']\n    except KeyError as error:\n"
+        "        raise ValueError(len(df)) from error\nf()"
+    ),
     "names": "print(sorted(name for name in globals() if not name.startswith('__')), __name__)",
 }
 
@@ -99,6 +157,7 @@ def run_plainly(path):
 def run_watched(path):
     recording = run_script(path)
     assert recording.fault is None
+    assert not recording.steps or recording.steps[0].operation.name == "DataFrame"
     assert recording.steps or isinstance(recording.error, SyntaxError)
     return recording.error
 
@@ -119,6 +178,18 @@ def outcome(run, path):
 def test_output_warnings_and_tracebacks_are_the_same(name):
     path = Path("script.py").absolute()
     path.write_text(f"{START}{PROGRAMS[name]}\nprint(df)\n")
+    linecache.clearcache()
+    assert outcome(run_watched, path) == outcome(run_plainly, path)
+
+
+@pytest.mark.usefixtures("in_empty_folder")
+@pytest.mark.exhaustive_after(5)
+@pytest.mark.parametrize("name", PROGRAMS)
+def test_they_are_the_same_within_a_function(name):
+    imports, table = START.split("df = ")
+    code = f"df = {table}{PROGRAMS[name]}\nprint(df)\n".replace("global df", "nonlocal df")
+    path = Path("script.py").absolute()
+    path.write_text(f"{imports}def main():\n{textwrap.indent(code, '    ')}main()\n")
     linecache.clearcache()
     assert outcome(run_watched, path) == outcome(run_plainly, path)
 

@@ -67,7 +67,7 @@ def test_a_table_is_found_by_its_variable():
 
 
 def test_a_step_that_cannot_be_checked_says_so():
-    Path("own.py").write_text(CLEAN + "def tidy(t): return t.merge(t)\nboth = tidy(totals)\n")
+    Path("own.py").write_text(CLEAN + "tidy = lambda t: t.merge(t)\nboth = tidy(totals)\n")
     seen = vgd.watch("own.py")
     last = seen.findings().iloc[-1]
     assert (last["line"], last["kind"]) == (7, "not checked")

@@ -1,5 +1,6 @@
 """The live canvas of a watched kernel, and its data panel."""
 
+import sys
 from pathlib import Path
 
 import pytest
@@ -135,10 +136,80 @@ def test_the_code_of_a_node_is_located_as_a_browser_counts(notebook):
     assert code in SOLD.partition("sold = ")[2]
 
 
-def test_the_tables_of_one_call_share_a_node(notebook):
-    notebook.run(split="def split(t): return t[:1], t[1:]\nfirst, rest = split(sold)")
+def test_the_tables_of_one_unwatched_call_share_a_node(notebook):
+    notebook.run(split="split = lambda t: (t[:1], t[1:])\nfirst, rest = split(sold)")
     assert notebook.node("first")["summary"] == "first: 1 row, rest: 3 rows"
     assert len(notebook.ask("data.node", "first")["outputs"]) == 2
+
+
+LOOP = """parts = []
+for shop, part in orders.groupby("shop"):
+    large = part[part["units"] > 3]
+    known = part.merge(totals.reset_index(), on=["shop", "units"], how="left").merge(sold.head(1))
+    parts.append(part)
+both = pd.concat(parts)
+total = both[["units"]].sum()"""
+
+
+def test_a_loop_has_a_node_for_each_link_whose_outputs_are_its_turns(notebook):
+    notebook.run(loop=LOOP)
+    node = notebook.node("large")
+    assert node["summary"] == "large: 2 turns, 1 row"
+    assert node["outputLabels"] == ["Turn 1: 1 row", "Turn 2: 0 rows"]
+    assert node["id"] in notebook.node("part")["wires"][0]
+    second = notebook.ask("data.node", "part")["outputs"][1]["messages"][0]["ref"]
+    assert notebook.cells("part", second) == [["Market", "0"], ["Market", "2"]]
+
+    assert notebook.ask("data.counts", "large") == {"dropped": 3}
+    dropped = [["1", "Harbor", "3"], ["2", "Market", "0"], ["2", "Market", "2"]]
+    assert notebook.view("large", "dropped") == dropped
+    assert notebook.node("known")["findings"][0]["text"].startswith("3 rows in 2 turns. Turn 1: ")
+    assert [row[0] for row in notebook.view("known", "finding", index=0)] == ["1", "2", "2"]
+    assert [each["label"] for each in notebook.node("part")["findings"]] == ["1 dropped"]
+
+
+def test_a_trace_crosses_the_turns_of_a_loop(notebook):
+    notebook.run(loop=LOOP)
+    for variable, row, rows in [("both", 3, 1), ("total", 0, 4)]:
+        trace = notebook.ask("data.trace", variable, ref=notebook.ref(variable), row=row)
+        counts = {item["node"]: item["count"] for item in trace["steps"]}
+        assert counts[notebook.node("part")["id"]] == counts[notebook.node("orders")["id"]] == rows
+        traced = notebook.view("part", "traced", trace=trace["id"])
+        assert (len(traced), traced[-1][-2:]) == (rows, ["Market", "2"])
+
+
+def test_no_wire_leads_back_to_the_next_turn(notebook):
+    notebook.run(loop="t = sold\nfor _ in range(3):\n    u = t.iloc[1:]\n    t = u.copy()")
+    first, second = notebook.node("u"), notebook.node("t")
+    assert (first["wires"], second["wires"]) == ([[second["id"]]], [[]])
+
+
+def test_a_step_is_located_in_the_cell_of_its_function_and_goes_stale_with_it(notebook):
+    define = "def top(table):\n    best = table.head(1)\n    return best"
+    notebook.run(define=define, call="top(sold)")
+    node, answer = notebook.node("best"), notebook.ask("watch.spans")
+    span = answer["spans"][node["id"]]
+    assert (span["cell"], define[span["start"] : span["end"]]) == ("define", "table.head(1)")
+    assert node["place"].endswith("line 2, in top")
+    notebook.run(define=define.replace("1", "2"))
+    assert notebook.node("best")["isStale"]
+    notebook.run(call="top(sold)")
+    assert (notebook.node("best")["summary"], notebook.node("best")["isStale"]) == (
+        "best: 2 rows",
+        False,
+    )
+
+
+def test_a_step_of_a_module_has_its_file_and_line(notebook, monkeypatch):
+    Path("own").mkdir()
+    Path("own/tops.py").write_text("def top(table):\n    return table.head(1)\n")
+    monkeypatch.syspath_prepend(Path("own").absolute())
+    notebook.run(call="import tops\nbest = tops.top(sold)")
+    del sys.modules["tops"]
+    node = notebook.node("best")
+    assert node["place"] == "own/tops.py, line 2, in top"
+    line = {"path": "own/tops.py", "line": 2, "code": "table.head(1)"}
+    assert notebook.ask("watch.spans")["files"] == {node["id"]: line}
 
 
 def test_asking_about_the_steps_adds_none(notebook):

@@ -81,6 +81,22 @@ def test_a_step_has_its_place_in_the_cell_as_it_was_typed(recording, run, code, 
     assert (step.place.line, step.place.column) == (line, column)
 
 
+@pytest.mark.parametrize("magic", ["", "%%time\n"])
+def test_a_function_of_another_cell_is_watched(recording, run, magic):
+    run("b", f"{magic}import pandas as pd\ndef twice(t):\n    return pd.concat([t, t])")
+    run("c", "both = twice(df)")
+    (step,) = recording.cells["c"]
+    assert (step.code, step.place.cell) == ("pd.concat([t, t])", "b")
+    assert (step.place.line, step.place.function) == (4 if magic else 3, "twice")
+
+
+def test_a_function_from_before_watching_began_is_watched(shell, run):
+    run("a", f"{START}\ndef top(t):\n    return t.head(1)")
+    recording = watch_kernel(shell)
+    run("b", "top(df)")
+    assert (recording.steps[-1].code, recording.steps[-1].place.cell) == ("t.head(1)", "")
+
+
 def test_timeit_is_not_watched(recording, run):
     run("b", "%%timeit -n 2 -r 1\ndf.head()")
     assert recording.cells["b"] == []
@@ -131,6 +147,8 @@ CELLS = [
     "%%time\ndf.head().nothing",
     "for name in ['x', 'nothing']:\n    df[name]",
     "if True:\n    df.head()",
+    "def fail(t):\n    t['x'][0] = 5\n    return [t.head()[name] for name in ['x', 'nothing']]",
+    "fail(df)",
     "[name for name in dir() if name not in ('recording', 'watch_kernel')]",
 ]
 

@@ -131,6 +131,8 @@ def _label(step: Json) -> str:
     code = " ".join(step["code"].split())
     if len(code) > _CODE_WIDTH:
         code = f"{code[: _CODE_WIDTH - 3]}..."
+    if "turns" in step:
+        code += f"  ({_counted(len({each['turn'] for each in step['turns']}), 'turn')})"
     return code if step["is_checked"] else f"{code}  (not checked)"
 
 

@@ -22,7 +22,7 @@ from vgd_kernel.features.tables.watching.recording.kernel import watch_kernel
 from vgd_kernel.features.tables.watching.recording.programs import run_notebook, run_script
 from vgd_kernel.features.tables.watching.relations import relation_of
 from vgd_kernel.features.tables.watching.relations.unwatched import REASONS
-from vgd_kernel.features.tables.watching.steps import Recording, Step
+from vgd_kernel.features.tables.watching.steps import Recording, Step, turn_text
 from vgd_kernel.features.tables.watching.summary import summary_of
 from vgd_kernel.model.errors import FlowError
 
@@ -70,7 +70,7 @@ class WatchedCode:
     """The recorded steps of pandas code. `watch` returns it, and a notebook shows it as a canvas.
 
     ``seen["totals"]`` is the step whose table that variable holds, and ``seen[3]`` is a step by its
-    index in `steps`.
+    index in `steps`. A function's variable can be used if no other call has one of that name.
     """
 
     def __init__(self, recording: Recording, title: str) -> None:
@@ -98,7 +98,7 @@ class WatchedCode:
 
         The relation says how its rows relate to those of its inputs: ``source``, ``same``,
         ``chosen``, ``paired``, ``grouped``, ``reshaped``, ``appended`` or ``unknown``. ``file`` and
-        ``function`` say where the line is.
+        ``function`` say where the line is. In a loop, ``turn`` is a text such as ``"29"``.
         """
         rows = [
             (
@@ -110,10 +110,21 @@ class WatchedCode:
                 step.is_stale,
                 step.place.file,
                 step.place.function,
+                turn_text(step),
             )
             for step in self._complete().steps
         ]
-        columns = ["line", "code", "relation", "rows", "variable", "stale", "file", "function"]
+        columns = [
+            "line",
+            "code",
+            "relation",
+            "rows",
+            "variable",
+            "stale",
+            "file",
+            "function",
+            "turn",
+        ]
         return pd.DataFrame(rows, columns=columns).rename_axis("step")
 
     def findings(self) -> pd.DataFrame:
@@ -154,20 +165,23 @@ class WatchedCode:
     def __getitem__(self, key: str | int) -> WatchedStep:
         recording = self._complete()
         if isinstance(key, str):
-            if key not in recording.variables:
-                names = ", ".join(recording.variables) or "none"
-                raise KeyError(f"No recorded table is named {key!r}. The names are: {names}.")
-            return WatchedStep(recording.variables[key])
+            named = recording.named()
+            if key in named:
+                return WatchedStep(named[key])
+            if any(name == key for name, _ in recording.local_variables):
+                raise KeyError(f"Several tables are named {key!r}. Use a step's number in steps().")
+            names = ", ".join(named) or "none"
+            raise KeyError(f"No recorded table is named {key!r}. The names are: {names}.")
         steps = recording.steps
         if not -len(steps) <= key < len(steps):
             raise IndexError(f"There is no step {key}; steps() has {counted(len(steps), 'row')}.")
         return WatchedStep(steps[key])
 
     def __contains__(self, variable: object) -> bool:
-        return variable in self._recording.variables
+        return variable in self._recording.named()
 
     def _ipython_key_completions_(self) -> list[str]:
-        return list(self._recording.variables)
+        return list(self._recording.named())
 
     def __repr__(self) -> str:
         return f"<WatchedCode of {self._title}: {counted(len(self._recording.steps), 'step')}>"
@@ -196,11 +210,15 @@ class WatchedCode:
         return not (self._recording.is_active or self._recording.steps)
 
     def _findings(self) -> list[tuple[int, Step, Finding | None]]:
-        """Return each finding with its step and that step's number; None for an unchecked step."""
+        """Return each finding with its step and that step's number; None for an unchecked node."""
         items: list[tuple[int, Step, Finding | None]] = []
+        unchecked_nodes: set[str] = set()
         for number, step in enumerate(self._complete().steps):
             findings = findings_of(step)
-            items += [(number, step, each) for each in ([None] if findings is None else findings)]
+            if findings is None and step.node not in unchecked_nodes:
+                unchecked_nodes.add(step.node)
+                items.append((number, step, None))
+            items += [(number, step, each) for each in findings or ()]
         return items
 
 

@@ -2,13 +2,14 @@
 
 import asyncio
 import itertools
+from contextlib import suppress
 from typing import Any
 
 from vgd_kernel.features.tables.notebook.watch_output import saved_output
 from vgd_kernel.features.tables.watching.entries import entries_of
 from vgd_kernel.features.tables.watching.panel import RecordedData, StepRowQuestions
 from vgd_kernel.features.tables.watching.steps import Recording
-from vgd_kernel.features.tables.watching.summary import summary_of
+from vgd_kernel.features.tables.watching.summary import redacted_code, summary_of
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.widget import FlowWidget
@@ -62,16 +63,23 @@ class WatchCanvas:
         asyncio.run_coroutine_threadsafe(answer(), engine_loop().loop)
 
     def _spans(self) -> dict[str, Any]:
-        """Return the text of the cells as they ran, and the range of each node in its cell."""
+        """Return the text of the cells as they ran, and where each node is in a cell or a file."""
         cells = dict(self._recording.sources)
         spans = {}
+        files: dict[str, Any] = {}
         for step in self._recording.steps:
             place = step.place
-            if (source := cells.get(place.cell)) is not None:
+            may_have_moved = step.is_stale and place.cell != step.cell
+            if (source := cells.get(place.cell)) is not None and not may_have_moved:
                 start = _offset(source, place.line, place.column)
                 end = _offset(source, place.end_line, place.end_column)
                 spans[step.node or step.id] = {"cell": place.cell, "start": start, "end": end}
-        return {"cells": cells, "spans": spans}
+            if place.file and step.node not in files:
+                folder, code = self._recording.folder, redacted_code(step.code)
+                with suppress(ValueError):  # it is on another drive
+                    path = (folder / place.file).relative_to(folder, walk_up=True).as_posix()
+                    files[step.node] = {"path": path, "line": place.line, "code": code}
+        return {"cells": cells, "spans": spans, "files": files}
 
 
 def _offset(source: str, line: int, column: int) -> int:

@@ -8,7 +8,7 @@ The canvas, saved outputs and a job's history all draw the same redacted summary
 editor, and only a live kernel answers the data panel. The toolbar's button asks for the output of
 ``vgd.watch()`` in a silent request, so no cell changes. A step refers to the steps that it really
 read, even after their cell has run again, so a trace never mixes two runs. Python's audit events
-reveal the files that pandas opens, also in loops and functions.
+reveal the files that pandas opens, also in code that is not watched.
 
 - `steps`: the recorded steps and their operations, as plain data. `recording`: records them.
 - `relations`: relates the rows of a step to those of its inputs. `findings`: facts about them.

@@ -14,6 +14,7 @@ STEP_TYPE = "pandas step"
 
 _TAB = "watched"
 _MAX_LABEL_CHARS = 120
+_MAX_LISTED_TABLES = 3
 
 _FINDING_LABELS = {
     "multiplied": "with duplicate keys",
@@ -37,17 +38,22 @@ _ICONS = {
 
 
 def entries_of(summary: Mapping[str, Any], *, is_watching: bool = False) -> list[Entry]:
-    """Return a tab and its nodes. The tables of one loop or call share a node."""
+    """Return a tab and its nodes. The tables of one unwatched loop or call share a node."""
     steps = summary["steps"]
     node_of = {step["id"]: step.get("node") or step["id"] for step in steps}
     groups: dict[str, list[Mapping[str, Any]]] = {}
     targets: dict[str, list[str]] = {node: [] for node in node_of.values()}
+    wires: list[tuple[str, str]] = []
     for step in steps:
         node = node_of[step["id"]]
         groups.setdefault(node, []).append(step)
-        for source in step["inputs"]:
-            if node_of.get(source, node) != node:
-                targets[node_of[source]].append(node)
+        wires += [(node_of[source], node) for source in step["inputs"] if source in node_of]
+    order = {node: number for number, node in enumerate(groups)}
+    # A table that a loop passes on to its next turn gets no wire, which would close a circle.
+    for sender, node in sorted(wires, key=lambda wire: order[wire[0]] > order[wire[1]]):
+        is_backward = order[sender] > order[node] and _leads_to(node, sender, targets)
+        if sender != node and not (is_backward and "turns" in groups[node][0]):
+            targets[sender].append(node)
     wired = {target for each in targets.values() for target in each}
     tab = {
         "id": _TAB,
@@ -73,12 +79,22 @@ def entries_of(summary: Mapping[str, Any], *, is_watching: bool = False) -> list
     return [tab, *nodes]
 
 
+def _leads_to(start: str, end: str, targets: Mapping[str, Sequence[str]]) -> bool:
+    """Tell whether wires lead from one node to another."""
+    reached, waiting = {start}, [start]
+    while waiting:
+        new = set(targets[waiting.pop()]) - reached
+        reached |= new
+        waiting += new
+    return end in reached
+
+
 def _fields(steps: Sequence[Mapping[str, Any]], cell_names: Mapping[str, str]) -> dict[str, Any]:
     first = steps[0]
     code = first["code"] or first["operation"]
     fields = {
         "name": " ".join(code.split()).replace(" .", ".")[:_MAX_LABEL_CHARS],
-        "summary": ", ".join(map(_table_text, steps)),
+        "summary": _summary(steps),
         "code": code,
         "place": place_text(first, cell_names.get(first["cell"], "")),
         "relation": first["relation"],
@@ -91,7 +107,17 @@ def _fields(steps: Sequence[Mapping[str, Any]], cell_names: Mapping[str, str]) -
         fields["icon"] = f"font-awesome/fa-{icon}"
     if len(steps) > 1:
         fields["outputLabels"] = [_table_text(step) for step in steps]
+    elif "turns" in first:
+        labels = (f"Turn {each['turn']}: {_rows_text(each['rows'])}" for each in first["turns"])
+        fields["outputLabels"] = list(labels)
     return fields
+
+
+def _summary(steps: Sequence[Mapping[str, Any]]) -> str:
+    """Describe a node's tables."""
+    if len(steps) > _MAX_LISTED_TABLES:
+        return f"{len(steps):,} tables, {_rows_text(sum(step['rows'] for step in steps))}"
+    return ", ".join(map(_table_text, steps))
 
 
 def place_text(step: Mapping[str, Any], cell_name: str) -> str:
@@ -102,8 +128,14 @@ def place_text(step: Mapping[str, Any], cell_name: str) -> str:
 
 
 def _table_text(step: Mapping[str, Any]) -> str:
-    rows = "1 row" if step["rows"] == 1 else f"{step['rows']:,} rows"
+    rows = _rows_text(step["rows"])
+    if (count := len({each["turn"] for each in step.get("turns", ())})) > 1:
+        rows = f"{count:,} turns, {rows}"
     return f"{step['variable']}: {rows}" if step["variable"] else rows
+
+
+def _rows_text(count: int) -> str:
+    return "1 row" if count == 1 else f"{count:,} rows"
 
 
 def _finding(finding: Mapping[str, Any]) -> dict[str, str]:

@@ -4,7 +4,7 @@ Counting them can cost as much as the step, so they are computed on request, and
 they need is dropped.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
@@ -21,7 +21,7 @@ from vgd_kernel.features.tables.watching.relations.request import GONE, Request,
 from vgd_kernel.features.tables.watching.relations.silence import silenced
 from vgd_kernel.features.tables.watching.relations.step_cache import StepCache
 from vgd_kernel.features.tables.watching.relations.unwatched import REASONS
-from vgd_kernel.features.tables.watching.steps import Recording, Step
+from vgd_kernel.features.tables.watching.steps import Recording, Step, turn_text
 from vgd_kernel.model.errors import FlowError
 
 Kind = Literal[
@@ -88,6 +88,34 @@ def findings_of(step: Step) -> tuple[Finding, ...] | None:
 def known_findings(step: Step) -> tuple[Finding, ...] | None:
     """Return a step's findings if they have been computed, and else None."""
     return _findings.peek(step)
+
+
+@dataclass(frozen=True, slots=True)
+class SummedFinding:
+    """The findings of one kind in the turns of a loop, each with its step."""
+
+    parts: list[tuple[Step, Finding]]
+
+    @property
+    def count(self) -> int:
+        return sum(finding.count for _, finding in self.parts)
+
+    @property
+    def text(self) -> str:
+        step, first = self.parts[0]
+        if len(self.parts) == 1:
+            return f"Turn {turn_text(step)}: {first.text}"
+        turns = counted(len({each.turn for each, _ in self.parts}), "turn")
+        return f"{counted(self.count, 'row')} in {turns}. Turn {turn_text(step)}: {first.text}"
+
+
+def summed(turns: Iterable[tuple[Step, Sequence[Finding] | None]]) -> list[SummedFinding]:
+    """Sum the findings of the steps that a link has made in a loop."""
+    by_kind: dict[Kind, SummedFinding] = {}
+    for step, findings in turns:
+        for finding in findings or ():
+            by_kind.setdefault(finding.kind, SummedFinding([])).parts.append((step, finding))
+    return list(by_kind.values())
 
 
 def check_before_dropping(recording: Recording) -> None:

@@ -2,6 +2,9 @@
 
 import asyncio
 import time
+from collections import Counter
+from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 from weakref import WeakKeyDictionary
 
@@ -9,12 +12,14 @@ import pandas as pd
 
 from vgd_kernel.features.tables.inspection.changes import Pairing, changes_view
 from vgd_kernel.features.tables.inspection.row_views import RowView
+from vgd_kernel.features.tables.lineage.links import Positions
 from vgd_kernel.features.tables.lineage.tracing import Output
 from vgd_kernel.features.tables.notebook.row_questions import RowQuestions
 from vgd_kernel.features.tables.steps.table import counted
 from vgd_kernel.features.tables.watching.file_lines import row_lines
-from vgd_kernel.features.tables.watching.findings import findings_of
+from vgd_kernel.features.tables.watching.findings import findings_of, summed
 from vgd_kernel.features.tables.watching.relations import relation_of
+from vgd_kernel.features.tables.watching.relations.request import as_frame
 from vgd_kernel.features.tables.watching.step_lineage import (
     StepLineage,
     WatchedTable,
@@ -22,7 +27,7 @@ from vgd_kernel.features.tables.watching.step_lineage import (
     table_of,
     views_of,
 )
-from vgd_kernel.features.tables.watching.steps import Recording, Step, Table
+from vgd_kernel.features.tables.watching.steps import Recording, Step, Table, turn_text
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.inspection.node_data import (
     DataQuestions,
@@ -30,6 +35,7 @@ from vgd_kernel.services.inspection.node_data import (
     PortData,
     RetainedMessage,
 )
+from vgd_kernel.services.inspection.table_view import TableView
 
 _STALE = "Stale: a cell before this step has run again. Run this step's cell to update it."
 _INPUT_GONE = "An input of this step is no longer in memory."
@@ -50,6 +56,9 @@ class RecordedData:
     def steps_at(self, node: str) -> list[Step]:
         """Return the steps that a node shows, one for each output; a loop may have several."""
         return [step for step in self._recording.steps if node in (step.node, step.id)]
+
+    def repeated(self) -> dict[str, list[Step]]:
+        return self._recording.repeated()
 
     def step(self, node: str, port: int = 0) -> Step:
         """Return the step of an output, or the replaced one that a stale step has read."""
@@ -81,7 +90,11 @@ class RecordedData:
                 "memory, because newer tables have taken its place. Run its code again to see it."
             )
         sources = dict.fromkeys(source for step in steps for source in step.inputs)
-        inputs = [self._port(source, *self._sender_of(source)) for source in sources]
+        senders = self._senders()
+        inputs = [
+            self._port(source, *senders.get(source, (0, WatchedTable(source).node)))
+            for source in sources
+        ]
         notes = [_STALE if steps[0].is_stale else "", "" if all(inputs) else _INPUT_GONE]
         return NodeData(
             inputs=[port for port in inputs if port],
@@ -89,11 +102,14 @@ class RecordedData:
             note=" ".join(filter(None, notes)),
         )
 
-    def _sender_of(self, step: Step) -> tuple[int, str]:
-        siblings = self.steps_at(step.node)
-        if step in siblings:
-            return siblings.index(step), step.node
-        return 0, WatchedTable(step).node
+    def _senders(self) -> dict[Step, tuple[int, str]]:
+        """Return the output and the node that show each current step."""
+        senders: dict[Step, tuple[int, str]] = {}
+        counts = Counter[str]()
+        for step in self._recording.steps:
+            senders[step] = counts[step.node], step.node
+            counts[step.node] += 1
+        return senders
 
     def _port(self, step: Step, port: int, sender: str = "") -> PortData | None:
         table = step.table
@@ -105,7 +121,10 @@ class RecordedData:
 
 
 class StepRowQuestions(RowQuestions):
-    """Answers from a recording. ``data.view`` also has the kind ``finding``, with an ``index``."""
+    """Answers from a recording. ``data.view`` also has the kind ``finding``, with an ``index``.
+
+    The outputs of a loop's node are its turns. Its other views have the rows of all turns.
+    """
 
     def __init__(self, data: DataQuestions, source: RecordedData) -> None:
         super().__init__(data)
@@ -117,17 +136,57 @@ class StepRowQuestions(RowQuestions):
     def _left_out_kinds(self, node: str) -> tuple[str, ...]:
         return views_of(self._source.step(node))
 
+    async def counts(self, node: str) -> dict[str, int | None]:
+        totals: dict[str, int | None] = {}
+        for id in [step.id for step in self._source.repeated().get(node, ())] or [node]:
+            for kind, count in (await super().counts(id)).items():
+                total = totals.get(kind, 0)
+                totals[kind] = None if count is None or total is None else total + count
+        return totals
+
+    async def trace(self, node: str, ref: str, row: int, **order: Any) -> dict[str, Any]:
+        """Give the turns on the path one item for their node, and one for each of its sources."""
+        answer = await super().trace(node, ref, row, **order)
+        nodes = {step.id: id for id, steps in self._source.repeated().items() for step in steps}
+        by_node: dict[str, list[dict[str, Any]]] = {}
+        for item in answer["steps"]:
+            if item["count"] or item["node"] not in nodes:
+                by_node.setdefault(nodes.get(item["node"], item["node"]), []).append(item)
+        items: list[dict[str, Any]] = []
+        for id, turns in by_node.items():
+            if len(turns) == 1:
+                items.append(turns[0] | {"node": id})
+            else:
+                count = sum(item["count"] for item in turns)
+                items += [item for item in turns if item["source"] is not None]
+                items.append({"node": id, "count": count, "source": None, "grown_from": None})
+        return answer | {"steps": items}
+
     async def view(self, node: str, kind: str, trace: str = "", index: int = 0) -> dict[str, Any]:
-        if kind != "finding":
-            return await super().view(node, kind, trace)
-        return self._answer(await asyncio.to_thread(self._finding, node, index))
+        if kind == "finding":
+            return self._answer(await asyncio.to_thread(self._finding, node, index))
+        turns = self._source.repeated().get(node, [])
+        positions = self._traces[trace].trace.positions if trace in self._traces else {}
+        if kind in ("traced", "repeated"):
+            turns = [step for step in turns if len(positions.get(step.id, ()))]
+        if len(turns) < 2 or kind == "changes":
+            return await super().view(turns[0].id if len(turns) == 1 else node, kind, trace)
+        if kind == "traced":
+            return self._answer(await asyncio.to_thread(_traced_turns, turns, positions))
+        return self._answer(await asyncio.to_thread(_left_out_turns, turns, kind))
 
     def _finding(self, node: str, index: int) -> RowView:
         steps = self._source.steps_at(node)
-        findings = [finding for step in steps for finding in findings_of(step) or ()]
-        if index >= len(findings):
-            return RowView("This step no longer has that finding.")
-        return finding_view(findings[index])
+        if len(steps) > 1 and steps[0].turn:
+            for each in summed((step, findings_of(step)) for step in steps)[index : index + 1]:
+                if len(each.parts) == 1:
+                    return replace(finding_view(each.parts[0][1]), summary=each.text)
+                return _by_turn([(step, part.rows()) for step, part in each.parts], each.text)
+        else:
+            findings = [finding for step in steps for finding in findings_of(step) or ()]
+            if index < len(findings):
+                return finding_view(findings[index])
+        return RowView("This step no longer has that finding.")
 
     async def _changes(self, node: str) -> RowView:
         step = self._source.step(node)
@@ -139,7 +198,37 @@ class StepRowQuestions(RowQuestions):
         before, after = step.previous.table, step.table
         if before is None or after is None:
             return RowView("The previous table is no longer in memory.")
-        return await asyncio.to_thread(_changes_between, before, after, step)
+        view = await asyncio.to_thread(_changes_between, before, after, step)
+        if len(self._source.repeated().get(node, ())) > 1:
+            return replace(view, notes=[*view.notes, f"Only turn {turn_text(step)} is compared."])
+        return view
+
+
+def _traced_turns(turns: list[Step], positions: Mapping[str, Positions]) -> RowView:
+    tables = ((step, as_frame(table_of(step))) for step in turns)
+    return _by_turn([(step, table.take(positions[step.id])) for step, table in tables])
+
+
+def _left_out_turns(turns: list[Step], kind: str) -> RowView:
+    parts = []
+    for step in turns:
+        if kind in views_of(step) or not relation_of(step).links:  # the latter raises the reason
+            lineage = StepLineage(step)
+            left_out = lineage.left_out(kind)
+            parts.append((step, lineage.rows(left_out.table, left_out.positions)))
+    return _by_turn(parts)
+
+
+def _by_turn(parts: list[tuple[Step, pd.DataFrame]], summary: str = "") -> RowView:
+    """Return the rows of several turns as one table, whose first column says which."""
+    parts = [(step, rows) for step, rows in parts if len(rows)]
+    if not parts:
+        return RowView("No turn has such rows.")
+    table = pd.concat([rows for _, rows in parts])
+    turns = [turn_text(step) for step, rows in parts for _ in range(len(rows))]
+    table.insert(0, "turn", turns, allow_duplicates=True)
+    summary = summary or f"{counted(len(table), 'row')} in {counted(len(parts), 'turn')}"
+    return RowView(summary, TableView(table))
 
 
 def _changes_between(before: Table, after: Table, step: Step) -> RowView:

@@ -1,15 +1,22 @@
 """The JSON form of a recording, for the canvas, saved outputs, job history and ``vgd watch``.
 
 It has the graph, code, column names, counts and findings, but no cells and no values of arguments.
-Known secrets, and the literals in code that look like credentials, are redacted.
+Known secrets, and the literals in code that look like credentials, are redacted. The turns of a
+loop are summed: each link is one step, which has the ID of its node.
 """
 
 from functools import lru_cache
 from typing import Any
 
-from vgd_kernel.features.tables.watching.findings import Finding, findings_of, known_findings
+from vgd_kernel.features.tables.watching.findings import (
+    Finding,
+    SummedFinding,
+    findings_of,
+    known_findings,
+    summed,
+)
 from vgd_kernel.features.tables.watching.relations import relation_of
-from vgd_kernel.features.tables.watching.steps import Recording, Step
+from vgd_kernel.features.tables.watching.steps import Recording, Step, turn_text
 from vgd_kernel.toolkit.security.hidden_text import CODE, hidden_in, replaced
 from vgd_kernel.toolkit.security.redaction import redact, redact_code
 
@@ -23,8 +30,16 @@ def summary_of(recording: Recording, *, check: bool = False) -> Json:
         check: Compute all relations and findings, which may take as long as the code did.
             Otherwise a step that has not been checked yet has no findings and an empty relation.
     """
+    repeated = recording.repeated()
+    steps = [
+        _turns(recording, repeated[step.node], check=check)
+        if step.turn
+        else _step(recording, step, check=check)
+        for step in recording.steps
+        if not step.turn or step is repeated[step.node][0]
+    ]
     return {
-        "steps": [_step(recording, step, check=check) for step in recording.steps],
+        "steps": steps,
         "cell_names": dict(recording.cell_names),
         "fault": redacted_code(recording.fault or ""),
     }
@@ -48,9 +63,9 @@ def _step(recording: Recording, step: Step, *, check: bool) -> Json:
     findings = findings_of(step) if check else known_findings(step)
     place = step.place
     return {
-        "id": step.id,
+        "id": _id_of(step),
         "node": step.node or step.id,
-        "inputs": [source.id for source in recording.wires(step)],
+        "inputs": _inputs_of(recording, [step]),
         "code": redacted_code(step.code),
         "operation": step.operation.name or step.operation.kind,
         "variable": step.variable or "",
@@ -70,10 +85,37 @@ def _step(recording: Recording, step: Step, *, check: bool) -> Json:
     }
 
 
-def _finding(finding: Finding) -> Json:
+def _turns(recording: Recording, steps: list[Step], *, check: bool) -> Json:
+    first = _step(recording, steps[0], check=check)
+    if len(steps) == 1:
+        return first
+    findings = [(step, findings_of(step) if check else known_findings(step)) for step in steps]
+    is_unknown = check and any(relation_of(step).name == "unknown" for step in steps)
+    return first | {
+        "inputs": _inputs_of(recording, steps),
+        "relation": "unknown" if is_unknown else first["relation"],
+        "rows": sum(step.row_count for step in steps),
+        "turns": [{"turn": turn_text(step), "rows": step.row_count} for step in steps],
+        "is_stale": any(step.is_stale for step in steps),
+        "is_checked": all(each is not None for _, each in findings),
+        "findings": [_finding(each) for each in summed(findings)],
+    }
+
+
+def _id_of(step: Step) -> str:
+    return step.node if step.turn else step.id
+
+
+def _inputs_of(recording: Recording, steps: list[Step]) -> list[str]:
+    ids = (_id_of(source) for step in steps for source in recording.wires(step))
+    return [id for id in dict.fromkeys(ids) if id != _id_of(steps[0])]
+
+
+def _finding(finding: Finding | SummedFinding) -> Json:
+    first = finding if isinstance(finding, Finding) else finding.parts[0][1]
     return {
-        "kind": finding.kind,
+        "kind": first.kind,
         "count": finding.count,
-        "columns": [redact(str(name)) for name in finding.columns],
+        "columns": [redact(str(name)) for name in first.columns],
         "text": redact(finding.text),
     }

@@ -1,7 +1,7 @@
 """Finds the files that pandas reads and writes.
 
-Python's audit event ``open`` reveals them also in loops and functions. The arguments of a reader
-or writer add those that Python does not open itself, such as URLs and Parquet folders.
+Python's audit event ``open`` reveals them also in unwatched code. The arguments of a reader or
+writer add those that Python does not open itself, such as URLs and Parquet folders.
 """
 
 import os

@@ -84,7 +84,7 @@ class MissedCalls:
         key = id(caller.f_code), caller.f_lasti
         if id(caller) == self.expected or key in self._noted:
             return
-        table = getattr(result, "obj", None) if name in _GROUPINGS else result
+        table: Any = getattr(result, "obj", None) if name in _GROUPINGS else result
         if not is_a(table, TABLES):
             return
         if name in CONVERSIONS and not copy_table(table, is_deep=False).isna().to_numpy().any():

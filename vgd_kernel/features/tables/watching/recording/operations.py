@@ -46,6 +46,19 @@ def operation_of(site: Site, operands: dict[Site, Any]) -> Operation | None:
     return Operation("function" if isinstance(receiver, OfPandas) else "call", name, args, kwargs)
 
 
+def part_of(items: Any, turn: int) -> Operation | None:
+    """Return the operation that gives a loop its table, if it is one over groups or chunks."""
+    if isinstance(items, OfPandas) and items.name == "TextFileReader":
+        return Operation("function", "read_chunk")
+    if not isinstance(items, Pending) or items.calls[0].name != "groupby":
+        return None
+    if any(call.kind == "method" for call in items.calls[1:]):  # such as a window
+        return None
+    # The rows that are in no group are reported once, so only the first part has the keys.
+    pending = items.calls if turn == 1 else (Call("method", "groupby"),)
+    return Operation("method", "get_group", receiver=items.receiver, pending=pending)
+
+
 def assignment_of(target: Site, operands: dict[Site, Any]) -> tuple[Step | None, Call]:
     """Return the step whose table a target belongs to, and the assignment."""
     receiver = _take(target.receiver, operands)
@@ -101,9 +114,9 @@ def conversion_of(site: Site, operation: Operation, result: Table) -> Conversion
 def label_of(site: Site, inputs: tuple[Step, ...]) -> tuple[Place, str]:
     """Return a step's own place and code, without the earlier links of its chain."""
     start = site.place
-    ends = {(each.place.cell, each.place.end_line, each.place.end_column) for each in inputs[:1]}
-    link = site.receiver
-    while link is not None and (start.cell, link.place.end_line, link.place.end_column) not in ends:
+    ends = {_end_of(each.place) for each in inputs[:1]}
+    link = None if site.kind == "loop" else site.receiver
+    while link is not None and _end_of(link.place) not in ends:
         link = link.receiver
     if link is None or link.kind == "value":
         return start, site.code
@@ -114,3 +127,7 @@ def label_of(site: Site, inputs: tuple[Step, ...]) -> tuple[Place, str]:
     line = link.place.end_line + gap.count("\n")
     column = len(gap.rpartition("\n")[2]) + (site.indent if "\n" in gap else link.place.end_column)
     return replace(start, line=line, column=column), rest[len(gap) :]
+
+
+def _end_of(place: Place) -> tuple[str, str, int, int]:
+    return place.cell, place.file, place.end_line, place.end_column

@@ -2,25 +2,35 @@
 
 import ast
 import logging
+import threading
 import warnings
 import weakref
-from collections.abc import Iterable, Iterator, Mapping
+from collections import ChainMap, defaultdict
+from collections.abc import Hashable, Iterable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from functools import partial
-from types import FrameType
+from itertools import islice
+from types import FunctionType
 from typing import Any
 
 import pandas as pd
 
 from vgd_kernel.features.tables.watching.recording import cells, taps, values
 from vgd_kernel.features.tables.watching.recording.files import OpenedFiles
+from vgd_kernel.features.tables.watching.recording.frames import (
+    Allowance,
+    Context,
+    Frame,
+    Statement,
+)
 from vgd_kernel.features.tables.watching.recording.missed import MissedCalls
 from vgd_kernel.features.tables.watching.recording.operations import (
     assignment_of,
     conversion_of,
     label_of,
     operation_of,
+    part_of,
 )
 from vgd_kernel.features.tables.watching.recording.rewrite import Rewriter, Site
 from vgd_kernel.features.tables.watching.recording.snapshots import (
@@ -30,6 +40,7 @@ from vgd_kernel.features.tables.watching.recording.snapshots import (
     rows_token,
 )
 from vgd_kernel.features.tables.watching.recording.sources import Source, Sources
+from vgd_kernel.features.tables.watching.recording.twins import Twin, Twins, function_of, method_of
 from vgd_kernel.features.tables.watching.recording.values import ARRAYS, TABLES, Pending, is_a
 from vgd_kernel.features.tables.watching.steps import (
     Call,
@@ -47,32 +58,26 @@ from vgd_kernel.services.inspection import MAX_BYTES
 
 logger = logging.getLogger(__name__)
 
-Names = Mapping[str, Any]
+_MAX_PASSED_ITEMS = 100
+_ITERATED = (Pending, values.OfPandas)
+
+Names = ChainMap[str, Any]
+"""The local and the global variables of a frame."""
 
 
-@dataclass
-class _Statement:
-    """The state of the running statement.
+@dataclass(frozen=True, slots=True)
+class _Call:
+    """The latest call that a function has been lent its twin for.
 
     Attributes:
-        operands: The recorded values that wait for the expression around them.
-        uses: The steps and conversions that no step has taken as its own yet, and where they were.
-        tables: The tables that it has used, and may change.
-        compared: The steps that are known to be equal to their tables.
-        nodes: The first step of each site.
-        takes_arrays: Whether its unwatched code may take the arrays of its tables.
-        unwatched: Its last loop or call, which is taken for the cause of changes to its tables.
+        watched: The set of the calling statement that the site joins when the twin starts.
+        piped: The table that ``pipe`` passes to it.
     """
 
-    operands: dict[Site, Any] = field(default_factory=dict)
-    uses: list[tuple[Place, Step | Conversion]] = field(default_factory=list)
-    tables: dict[Step, weakref.ref[Table]] = field(default_factory=dict)
-    compared: set[Step] = field(default_factory=set)
-    nodes: dict[Site, Step] = field(default_factory=dict)
-    stores_in_table: bool = False
-    unwatched: tuple[Site, Operation] | None = None
-    takes_arrays: bool = False
-    is_loop: bool = False
+    site: Site
+    watched: set[Site]
+    context: Context
+    piped: Any
 
 
 class Recorder:
@@ -83,25 +88,41 @@ class Recorder:
         self._objects = values.Objects()
         self._snapshots = Snapshots(self.recording, self._drop)
         self._opened = OpenedFiles()
-        self._sources = Sources()
+        self._sources = Sources(self.recording.folder)
         self._missed = MissedCalls()
         self._missed_places: set[Place] = set()
-        self._frame_id = 0
+        self._twins = Twins(self._sources, partial(taps.register, self))
+        self._loan: tuple[FunctionType, Twin] | None = None
+        self._calls: dict[Site, _Call] = {}  # by the site of the function's body
+        self._allowances: dict[Site, Allowance] = defaultdict(Allowance)
+        self._nodes: dict[Hashable, str] = {}  # those of the steps in loops
+        self._thread = 0
+        self._is_busy = False
+        self._frames: dict[int, Frame] = {}
+        self._frame = Frame(0)
         self._rows: weakref.WeakKeyDictionary[Step, object] = weakref.WeakKeyDictionary()
-        self._statement = _Statement()
+        self._statement = Statement()
         self._cell: str | None = None
         self._retired: list[Step] = []
-        self._growing: Step | None = None  # the assignments that a further one would join
+        # The assignments that a further one would join, if it is in the same call and loops.
+        self._growing: tuple[Step, Context] | None = None
 
     @contextmanager
     def guard(self) -> Iterator[None]:
         """End the recording, and not the user's code, if the recorder fails."""
+        was_busy, self._is_busy = self._is_busy, True
         try:
             yield
         except Exception as error:
             logger.debug("The recorder has failed.", exc_info=True)
             self.recording.fault = self.recording.fault or f"{type(error).__name__}: {error}"
             self.recording.stop()
+        finally:
+            self._is_busy = was_busy
+
+    def is_ready(self) -> bool:
+        """Tell whether to record a tap. A finalizer may run one while another is being recorded."""
+        return threading.get_ident() == self._thread and not self._is_busy
 
     def stop(self) -> None:
         if self.recording.is_active:
@@ -110,7 +131,7 @@ class Recorder:
             self.end_cell()
 
     def begin_cell(self, cell: str, text: str) -> None:
-        self._cell = cell
+        self._cell, self._thread = cell, threading.get_ident()
         self._retired = cells.retire(self.recording, cell)
         self.recording.cells[cell] = []
         self.recording.cell_files[cell] = []
@@ -120,7 +141,9 @@ class Recorder:
         self._missed.start()
 
     def rewrite(self, tree: ast.Module, source: Source) -> None:
-        if not self._statement.is_loop:  # a magic in a loop's body belongs to the loop
+        # A magic in a loop or a function may run many times, and is not watched.
+        sites = (each.site for frame in self._frames.values() for each in frame.statements)
+        if not any(site and (site.kind == "loop" or site.place.function) for site in sites):
             self._sources.add(source)
             Rewriter(source, partial(taps.register, self)).rewrite(tree)
 
@@ -128,7 +151,13 @@ class Recorder:
         taps.release(self)
         self._opened.stop()
         self._missed.stop()
-        self._statement = _Statement()
+        self._take_back()
+        self._twins.clear()
+        self._calls.clear()
+        self._allowances.clear()
+        self._nodes.clear()
+        self._frames.clear()
+        self._frame, self._statement = Frame(0), Statement()
         self._growing = None
         with self.guard():
             if self._cell is not None:
@@ -141,28 +170,86 @@ class Recorder:
                 for listener in list(self.recording.on_change):
                     listener()
 
-    def resume(self, frame: FrameType) -> None:
-        """Note that a frame of watched code is running again."""
-        self._frame_id = id(frame)
+    def resume(self, frame_id: int, site: Site) -> bool:
+        """Note that a frame is running again, and return whether it is recorded."""
+        self._take_back()
         self._missed.expected = None
         self._add_missed()
+        frame = self._frames.get(frame_id)
+        if frame is None and site.place.function and site.kind != "body":
+            return False  # a generator that another thread has started
+        self._frame = frame or Frame(frame_id)
+        self._statement = self._frame.statements[-1] if self._frame.statements else Statement()
+        return True
 
     def enter(self, site: Site, names: Names) -> None:
-        """Begin a statement."""
+        """Begin a statement or the body of a function."""
         self._take_files()  # those of a `with` line, or of a statement that has failed
-        statement = self._statement = _Statement(is_loop=site.kind == "loop")
+        if site.kind == "body":
+            self._begin_call(site, names)
+        self._frames[self._frame.id] = self._frame
+        statement = self._statement = Statement(site)
+        self._frame.statements.append(statement)
         statement.stores_in_table = site.root == "" or is_a(names.get(site.root or ""), TABLES)
-        if site.kind != "statement":  # its variables are read without a tap
+        if site.kind in ("assignment", "loop"):  # its variables are read without a tap
             self._use(site, map(names.get, site.read_names), names)
 
     def leave(self, site: Site, names: Names, *, has_failed: bool) -> None:
-        """End a statement: record what it has changed, and which variables hold its steps."""
+        """End a statement or the body of a function."""
+        statements = self._frame.statements
+        if self._statement.site is not site:
+            return  # it began in another thread
+        if site.kind != "body":
+            self._finish(site, names, has_failed=has_failed)
+        statements.pop()
+        self._statement = Statement()  # its operands may keep an array alive
+        if not statements:
+            self._frames.pop(self._frame.id, None)
+
+    def turn(self, loop: Site, names: Names) -> bool:
+        """Begin a turn of a loop or a comprehension, and return whether to watch it."""
         statement = self._statement
+        statement.compared.clear()
+        statement.nodes.clear()
+        self._snapshots.separate()  # it may iterate over an array of the table that it changes
+        if not self._take_turn(loop):
+            uses = list(statement.uses)  # the tables of its own turns are not its inputs
+            self._use(loop, map(names.get, loop.read_names), names)
+            statement.uses = uses
+            return False
+        statement.turns[loop] = statement.turns.get(loop, 0) + 1
+        if loop.receiver is not None:
+            items = [names.get(name) for name in loop.item_names]
+            self._add_items(loop.receiver, statement.turns[loop], items)
+        return True
+
+    def _add_items(self, header: Site, turn: int, items: list[Any]) -> None:
+        """Record the new tables that a loop has put into its variables."""
+        operation = part_of(self._statement.operands.get(header), turn)
+        for value in values.contents(items):
+            if is_a(value, TABLES) and self._objects.get(value) is None:
+                if operation is not None:
+                    self._add(header, operation, value)
+                elif is_a(value, pd.Series):  # a row or a column
+                    self._objects.set(value, Column(None))
+
+    def _take_turn(self, site: Site) -> bool:
+        assert self._cell is not None
+        return self._allowances[site].take_turn(len(self.recording.cells[self._cell]))
+
+    def _is_watched(self, loop: Site) -> bool:
+        return loop.has_turns and not self._allowances[loop].is_spent
+
+    def _finish(self, site: Site, names: Names, *, has_failed: bool) -> None:
+        """Record what a statement has changed, and which variables hold its steps."""
+        statement = self._statement
+        statement.turns.clear()
         for _, target in () if has_failed else site.args:
             self._assign(site, target)
-        if statement.is_loop:
+        if site.kind == "loop":
             statement.unwatched = site, Operation("loop")
-            self._adopt(*statement.unwatched, map(names.get, site.result_names))
+            if not self._is_watched(site):
+                self._adopt(*statement.unwatched, map(names.get, site.result_names))
         # Without a call, a table was changed through a view or by an operator such as +=.
         cause, operation = statement.unwatched or (site, Operation("assignment"))
         for step, reference in list(statement.tables.items()):
@@ -175,19 +262,73 @@ class Recorder:
                 self._add(cause, replace(operation, receiver=step, is_in_place=True), table)
         self._name_steps(site, names)
         self._take_files()
-        self._statement = _Statement()
         self._snapshots.separate()
         self._snapshots.limit()
 
     def see(self, site: Site, value: Any, names: Names) -> None:
         """Record the value of an expression."""
         self._record(site, value, names)
-        if site.call is not None and site.is_last and self._calls_pandas(site.call):
-            self._missed.expected = self._frame_id
+        if site.call is not None:
+            self._prepare(site.call, site, value)
+
+    def _prepare(self, call: Site, operand: Site, value: Any) -> None:
+        """Note an operand of a call. After the last one, lend the function its twin.
+
+        Any earlier, an argument such as ``pool.map(f, items)`` would get hold of the twin.
+        """
+        callees, calls_pandas = self._statement.callees, self._calls_pandas(call)
+        if calls_pandas:
+            if call.name == "pipe" and call.args[:1] == [("", operand)]:
+                callees[call] = function_of(value)
+        elif operand is call.receiver:
+            callee = method_of(value, call.name, call.place.function) if call.name else value
+            callees[call] = function_of(callee)
+        is_unpacked = ("*", operand) in call.args or ("**", operand) in call.args
+        if is_unpacked and type(value) not in (list, tuple, dict):
+            callees.pop(call, None)  # unpacking it runs code
+        if operand.is_last:
+            self._missed.expected = self._frame.id if calls_pandas else None
+            if function := callees.pop(call, None):
+                self._lend(function, call)
+
+    def _lend(self, function: FunctionType, call: Site) -> None:
+        twin = self._twins.of(function.__code__)
+        if twin is None or not self._take_turn(twin.site):
+            return
+        number = self._allowances[twin.site].turn_count
+        context = self._frame.context().in_call(call, twin.site, number)
+        receiver = self._receiver_of(call)
+        self._calls[twin.site] = _Call(call, self._statement.watched, context, receiver)
+        self._loan = function, twin
+        function.__code__ = twin.code
+
+    def _take_back(self) -> None:
+        """End a loan at the next tap: the twin's first, or the caller's if it has not started."""
+        if self._loan is not None:
+            function, twin = self._loan
+            if function.__code__ is twin.code:
+                function.__code__ = twin.original
+            self._loan = None
+
+    def _begin_call(self, body: Site, names: Names) -> None:
+        call = self._calls[body]
+        call.watched.add(call.site)
+        self._frame = Frame(self._frame.id, call.context)
+        self._snapshots.separate()  # an argument may be an array of another one
+        if not isinstance(call.piped, Step | Column):
+            return
+        for step in values.steps_in(call.piped):  # `pipe` passes a shallow copy of its table
+            for value in values.contents(list(names.maps[0].values())):
+                is_copy = is_a(value, TABLES) and rows_token(value) is self._rows.get(step)
+                if is_copy and self._objects.get(value) is None:
+                    self._objects.set(value, call.piped)
+                    self._growing = None  # its step has two tables now
+
+    def _receiver_of(self, call: Site) -> Any:
+        return None if call.receiver is None else self._statement.operands.get(call.receiver)
 
     def _calls_pandas(self, call: Site) -> bool:
-        receiver = call.receiver
-        return receiver is not None and values.is_of_pandas(self._statement.operands.get(receiver))
+        return values.is_of_pandas(self._receiver_of(call))
 
     def _record(self, site: Site, value: Any, names: Names) -> None:
         operands = self._statement.operands
@@ -198,9 +339,16 @@ class Recorder:
             return
         operation = operation_of(site, operands)
         if site.kind == "loop":
-            self._use(site, map(names.get, site.read_names), names, is_late=True)
+            self._statement.turns.pop(site, None)
+            if self._is_watched(site):
+                self._statement.watched.add(site)
+            else:
+                self._use(site, map(names.get, site.read_names), names, is_late=True)
         if operation is not None:
             self._result(site, operation, value)
+            if type(value) is enumerate and is_a(next(iter(operation.args), None), _ITERATED):
+                operands[site] = operation.args[0]  # a loop gets the same groups or chunks
+                return
         if is_a(value, ARRAYS) and site.is_changed:
             self._snapshots.expose(value)
             self._snapshots.separate()
@@ -208,6 +356,11 @@ class Recorder:
             self._use(site, [value], names)
         if site.is_receiver and is_a(value, (list, tuple, dict)):
             recorded = values.describe(value)  # only the item that is taken from it is used
+        elif site.call and not self._calls_pandas(site.call) and is_a(value, (list, set, dict)):
+            # No rule needs a copy, and a loop may pass the growing list of its tables.
+            known = map(self._objects.get, islice(values.contents(value), _MAX_PASSED_ITEMS))
+            self._statement.uses += ((site.place, step) for step in values.steps_in(list(known)))
+            recorded = values.describe(value)
         else:
             recorded = values.capture(value, partial(self._known, site))
         operands[site] = recorded
@@ -222,6 +375,12 @@ class Recorder:
         elif value is None and operation.name.startswith("to_"):
             self._take_files(replace(operation, kind="write"))
         known = self._objects.get(value)
+        if site in self._statement.watched:
+            self._statement.watched.remove(site)
+            if any(isinstance(self._objects.get(each), Step) for each in values.contents(value)):
+                self._claim(site.place, operation)  # the steps inside have used its tables
+            if isinstance(known, Column | Pending):
+                return
         if not is_a(value, TABLES):
             if receiver is not None and values.is_intermediate(value):
                 self._objects.set(value, Pending(receiver, (*operation.pending, _call(operation))))
@@ -345,11 +504,13 @@ class Recorder:
             return
         operation = Operation("assignment", receiver=step, is_in_place=True, assignments=(call,))
         keeps_rows = rows_token(table) is self._rows[step]
-        if step is self._growing and keeps_rows:
+        is_earlier = statement.place.line < step.place.line  # in the next turn of a loop
+        context = replace(self._frame.context(), turn=())
+        if (step, context) == self._growing and keeps_rows and not is_earlier:
             self._grow(step, statement, operation, table)
         else:
             step = self._add(statement, operation, table)
-            self._growing = step if keeps_rows else None
+            self._growing = (step, context) if keeps_rows else None
 
     def _grow(self, step: Step, site: Site, operation: Operation, table: Table) -> None:
         """Add an assignment to the step of those just before it."""
@@ -391,11 +552,17 @@ class Recorder:
         place, code = label_of(site, inputs)
         id = f"{self._cell}:{len(steps) + 1}"
         step = Step(id, place, code, operation, inputs, 0, (), Snapshot(None))
-        first = step if operation.kind == "assignment" else statement.nodes.setdefault(site, step)
-        step.node = first.id
+        siblings = [] if operation.kind == "assignment" else statement.nodes.setdefault(site, [])
+        siblings.append(step)
+        context = self._frame.context()
+        step.node, step.turn = siblings[0].id, context.turn
+        if step.turn:
+            step.node = self._nodes.setdefault((context.calls, site), f"{id}*")
         if operation.kind != "unseen":  # the first table of a node has claimed its inputs
-            shared = dict.fromkeys(inputs + first.inputs)
-            step.inputs = tuple(each for each in shared if each.node != step.node)
+            own = tuple(each for each in inputs if each not in siblings)
+            step.inputs = tuple(dict.fromkeys(own + siblings[0].inputs))
+        for owner in context.owners:
+            self._allowances[owner].count_table()
         step.files = self._take_files(operation)
         if table is not None:
             step.row_count, step.columns = len(table), _columns(table)
@@ -439,6 +606,12 @@ class Recorder:
         )
 
     def _name_steps(self, site: Site, names: Names) -> None:
+        if site.place.function:
+            for name in site.names:
+                if isinstance(step := self._objects.get(names.get(name)), Step):
+                    self.recording.local_variables[name, self._frame.start.calls] = step
+                    step.variable = step.variable or name
+            return
         variables = dict(self.recording.variables)
         for name in (*site.names, *list(variables)):
             step = self._objects.get(names.get(name))

@@ -5,17 +5,24 @@
     with Block(3):
         a = tap(2, peek(0, df) or df.merge(tap(1, b)))
 
+A loop's body becomes ``if turn(4): REWRITTEN`` and ``else: ORIGINAL``.
+
 Original nodes keep their positions, so warnings and tracebacks point where they did.
 """
 
 import ast
+import copy
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
 from vgd_kernel.features.tables.watching.recording import taps
 from vgd_kernel.features.tables.watching.recording.sources import Source
+from vgd_kernel.features.tables.watching.relations.silence import silenced
 from vgd_kernel.features.tables.watching.steps import Kind, Place
+
+TAPS = f"<{taps.__name__}>"
+"""Stands for that module in a function, until it is replaced among the compiled constants."""
 
 _COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
 _LOOPS = (ast.For, ast.AsyncFor, ast.While)
@@ -30,9 +37,10 @@ _LITERALS = (
 
 @dataclass(eq=False)
 class Site:
-    """An expression, a statement or the target of an assignment, as it is written.
+    """An expression, a statement, the target of an assignment or a body, as it is written.
 
     Attributes:
+        receiver: What is before its dot, bracket or parenthesis; what a loop iterates over.
         args: Its operands with their keywords, which may be "", "*" or "**". Those of a statement
             are its targets.
         indent: The columns that IPython has removed from each line.
@@ -40,6 +48,8 @@ class Site:
         read_names: Those that a statement or a comprehension reads before it assigns them.
         result_names: Those that may hold a loop's results, which its own variables do not.
         attributes: The attributes that a loop mentions.
+        item_names: The variables that a loop assigns at each turn.
+        has_turns: Whether a loop has a watched body.
         root: The variable whose item or attribute a statement assigns; "" if it is nested deeper.
         role: ``formula`` within a key or ``assign``; ``stored`` within the value of an item or an
             attribute, which is a formula if that belongs to a table.
@@ -48,7 +58,7 @@ class Site:
         is_changed: Whether its value is about to be changed in place.
     """
 
-    kind: Kind | Literal["value", "constant", "statement"]
+    kind: Kind | Literal["value", "constant", "statement", "body"]
     place: Place
     code: str
     name: str = ""
@@ -59,6 +69,8 @@ class Site:
     read_names: tuple[str, ...] = ()
     result_names: tuple[str, ...] = ()
     attributes: tuple[str, ...] = ()
+    item_names: tuple[str, ...] = ()
+    has_turns: bool = False
     indent: int = 0
     root: str | None = None
     role: Literal["result", "formula", "stored"] = "result"
@@ -71,26 +83,96 @@ class Site:
 class Rewriter:
     """Rewrites one tree in place. ``register`` returns the number by which taps know a site."""
 
-    def __init__(self, source: Source, register: Callable[[Site], int]) -> None:
+    def __init__(self, source: Source, register: Callable[[Site], int], function: str = "") -> None:
+        self._function = function
         self._source = source
         self._register = register
         self._role: Literal["result", "formula", "stored"] = "result"
 
     def rewrite(self, tree: ast.Module) -> None:
-        tree.body = [self._statement(each) for each in tree.body]
+        tree.body = [
+            self._displayed(each) if isinstance(each, ast.Expr) else self._statement(each)
+            for each in tree.body
+        ]
 
-    def _statement(self, node: ast.stmt) -> ast.stmt:
-        if isinstance(node, _BRANCHES):
-            self._branches(node)
-        elif isinstance(node, ast.Expr) and not isinstance(node.value, ast.Constant):
+    def rewrite_function(self, node: ast.FunctionDef | ast.AsyncFunctionDef) -> Site:
+        """Rewrite the body of a function, and return its site."""
+        site = self._site("body", node)
+        node.body = [self._block(site, *map(self._statement, node.body))]
+        return site
+
+    def _displayed(self, node: ast.Expr) -> ast.stmt:
+        """Keep a cell's expression an expression. If it fails, so does the cell."""
+        if not isinstance(node.value, ast.Constant):
             site = self._statement_site("statement", node)
             value = _after(self._call("start", site, node.value), self._inner(node.value))
             node.value = self._call("finish", site, node.value, value)
-        elif isinstance(node, _LOOPS):
-            return self._block(self._statement_site("loop", node), node)
-        elif isinstance(node, ast.Assign | ast.AnnAssign | ast.AugAssign | ast.Delete):
-            return self._assignment(node)
         return node
+
+    def _statement(self, node: ast.stmt) -> ast.stmt:
+        match node:
+            case _ if isinstance(node, _BRANCHES):
+                self._branches(node)
+            case ast.For() | ast.AsyncFor() | ast.While():
+                return self._loop(node)
+            case ast.Assign() | ast.AnnAssign() | ast.AugAssign() | ast.Delete():
+                return self._assignment(node)
+            case ast.Expr() | ast.Return() if node.value and _names(node.value):
+                site = self._statement_site("statement", node)
+                node.value = self._inner(node.value)
+                return self._block(site, node)
+            case ast.Raise(exc=ast.Call() as error):  # as in `raise SystemExit(main())`
+                site = self._statement_site("statement", node)
+                node.exc = self._inner(error)
+                return self._block(site, node)
+        return node
+
+    def _loop(self, node: ast.For | ast.AsyncFor | ast.While) -> ast.stmt:
+        site = self._statement_site("loop", node)
+        if self._can_double(node):
+            if not isinstance(node, ast.While):
+                node.iter = self._header(site, node.target, node.iter)
+            original = copy.deepcopy(node.body)
+            self._branches(node)
+            first = original[0]
+            choice = ast.If(self._turn(site, first), node.body, original)
+            node.body = [ast.copy_location(choice, first)]
+        return self._block(site, node)
+
+    def _comprehension(self, site: Site, node: ast.ListComp | ast.SetComp | ast.DictComp) -> None:
+        first = node.generators[0]
+        name = "value" if isinstance(node, ast.DictComp) else "elt"
+        original = getattr(node, name)
+        if original is None or isinstance(original, ast.Starred):
+            return  # it unpacks its items, as Python 3.15 allows
+        first.iter = self._header(site, first.target, first.iter)
+        watched = self._inner(copy.deepcopy(original))
+        choice = ast.IfExp(self._turn(site, original), watched, original)
+        setattr(node, name, ast.copy_location(choice, original))
+
+    def _header(self, site: Site, target: ast.expr, items: ast.expr) -> ast.expr:
+        site.item_names = _names(target)
+        # The compiler makes a constant of such a set, which may give it another order.
+        return self._children(items) if isinstance(items, ast.Set) else self._receiver(site, items)
+
+    def _turn(self, site: Site, at: ast.AST) -> ast.expr:
+        site.has_turns = True
+        return self._call("turn", site, at)
+
+    def _can_double(self, node: ast.stmt | ast.expr) -> bool:
+        """Tell whether a second body would neither be an error nor repeat a compiler's warning."""
+        if any(isinstance(each, ast.Global | ast.Nonlocal) for each in ast.walk(node)):
+            return False
+        if self._function:  # its twin is compiled silently
+            return True
+        statement = node if isinstance(node, ast.stmt) else ast.copy_location(ast.Expr(node), node)
+        flags = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
+        try:
+            with silenced("error"):
+                compile(ast.Module([statement]), "<loop>", "exec", flags, dont_inherit=True)
+        except SyntaxError, Warning:
+            return False
+        return True
 
     def _branches(self, node: ast.AST) -> None:
         """Rewrite the bodies of a compound statement. Its conditions make no steps."""
@@ -167,6 +249,9 @@ class Rewriter:
                 node.comparators = [self._argument(site, node.comparators[0])]
             case _ if isinstance(node, _COMPREHENSIONS):
                 site.kind, site.read_names = "loop", tuple(_read_names(node, set()))
+                # A generator has code of its own, and its tables are gone before they are used.
+                if not isinstance(node, ast.GeneratorExp) and self._can_double(node):
+                    self._comprehension(site, node)
             case _:
                 self._children(node)
         return self._call("tap", site, node, rewritten), site
@@ -180,6 +265,8 @@ class Rewriter:
             case ast.IfExp():
                 node.body, node.orelse = self._inner(node.body), self._inner(node.orelse)
             case ast.Starred() | ast.Await() | ast.NamedExpr():
+                node.value = self._inner(node.value)
+            case ast.Yield() | ast.YieldFrom() if node.value:
                 node.value = self._inner(node.value)
         return node
 
@@ -254,18 +341,21 @@ class Rewriter:
 
     def _site(self, kind: Any, node: ast.expr | ast.stmt, name: str = "") -> Site:
         source, end = self._source, (node.end_lineno, node.end_col_offset)
-        place, code = source.locate((node.lineno, node.col_offset), end, "")
+        place, code = source.locate((node.lineno, node.col_offset), end, self._function)
         return Site(kind, place, code, name, indent=source.column_offset, role=self._role)
 
-    def _block(self, site: Site, node: ast.stmt) -> ast.stmt:
-        manager = self._call("Block", site, node)
-        return ast.copy_location(ast.With([ast.withitem(manager)], [node]), node)
+    def _block(self, site: Site, *body: ast.stmt) -> ast.stmt:
+        manager = self._call("Block", site, body[0])
+        return ast.copy_location(ast.With([ast.withitem(manager)], list(body)), body[0])
 
     def _call(self, name: str, site: Site, at: ast.AST, *values: ast.expr) -> ast.expr:
         """Call a function of `taps` in a way that needs no name in the user's namespace."""
-        system = ast.Call(ast.Name("__import__", ast.Load()), [ast.Constant("sys")], [])
-        modules = ast.Attribute(system, "modules", ast.Load())
-        module = ast.Subscript(modules, ast.Constant(taps.__name__), ast.Load())
+        # A function's generator may be closed at exit, when nothing can be imported.
+        module: ast.expr = ast.Constant(TAPS)
+        if not self._function:
+            system = ast.Call(ast.Name("__import__", ast.Load()), [ast.Constant("sys")], [])
+            modules = ast.Attribute(system, "modules", ast.Load())
+            module = ast.Subscript(modules, ast.Constant(taps.__name__), ast.Load())
         number = ast.Constant(self._register(site))
         call = ast.Call(ast.Attribute(module, name, ast.Load()), [number], [])
         for each in ast.walk(call):

@@ -38,6 +38,8 @@ class Snapshots:
         self._held: weakref.WeakKeyDictionary[Snapshot, _Held] = weakref.WeakKeyDictionary()
         self._arrays: weakref.WeakValueDictionary[int, Any] = weakref.WeakValueDictionary()
         self._most_bytes = 0  # counts shared memory repeatedly
+        self._exposed: set[Hashable] = set()  # all but the new snapshots are separate from these
+        self._new: weakref.WeakKeyDictionary[Snapshot, _Held] = weakref.WeakKeyDictionary()
 
     def take(self, step: Step, table: Table, arguments: Iterable[Any] = ()) -> None:
         """Give a step a copy of its table. The copies among its arguments count as its memory."""
@@ -46,7 +48,7 @@ class Snapshots:
         if sum(_sizes([table]).values()) <= self._recording.max_bytes:
             step.snapshot.table = copy_table(table, is_deep=False)
         sizes = _sizes([step.table, *arguments])
-        self._held[step.snapshot] = _Held(weakref.ref(step), sizes)
+        self._held[step.snapshot] = self._new[step.snapshot] = _Held(weakref.ref(step), sizes)
         self._most_bytes += sum(sizes.values())
 
     def expose(self, array: Any) -> None:
@@ -55,8 +57,11 @@ class Snapshots:
 
     def separate(self, *tables: Table) -> None:
         """Copy deeply each snapshot that shares memory with the tables or a living array."""
-        exposed = _sizes([*tables, *self._arrays.values()]).keys()
-        for snapshot, held in list(self._held.items()) if exposed else ():
+        exposed = set(_sizes([*tables, *self._arrays.values()]))
+        candidates = list((self._new if exposed <= self._exposed else self._held).items())
+        self._exposed = exposed
+        self._new.clear()
+        for snapshot, held in candidates if exposed else ():
             if held.is_shallow and snapshot.table is not None and exposed & held.sizes.keys():
                 shared = _sizes([snapshot.table])
                 snapshot.table = copy_table(snapshot.table, is_deep=True)

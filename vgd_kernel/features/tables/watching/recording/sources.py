@@ -57,8 +57,8 @@ class Source:
 class Sources:
     """The cells that have run, and the files whose code they have reached."""
 
-    def __init__(self) -> None:
-        self._folder = Path.cwd()
+    def __init__(self, folder: Path) -> None:
+        self._folder = folder
         self._cells: dict[str, list[Source]] = {}
 
     def begin_cell(self, cell: str) -> None:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import sys
 from collections import ChainMap
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from itertools import count
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.tables.watching.recording.recorder import Recorder
+    from vgd_kernel.features.tables.watching.recording.recorder import Names, Recorder
     from vgd_kernel.features.tables.watching.recording.rewrite import Site
 
 
@@ -44,13 +44,23 @@ def start(number: int) -> None:
 
 
 def finish[T](number: int, value: T) -> T:
-    """End a statement that is only an expression, whose value a notebook may display."""
+    """End a cell's statement that is only an expression, whose value a notebook may display."""
     _notify(number, lambda recorder, site, names: recorder.leave(site, names, has_failed=False))
     return value
 
 
+def turn(number: int) -> bool:
+    """Begin a turn of a loop, and return whether it runs the watched one of the loop's bodies."""
+    if number not in _sites:
+        return False
+    is_watched = _notify(number, lambda recorder, site, names: recorder.turn(site, names))
+    if is_watched is False:
+        _sites.pop(number, None)  # so the remaining turns cost next to nothing
+    return bool(is_watched)
+
+
 class Block:
-    """The context manager around any other statement."""
+    """The context manager around any other statement, and around the body of a function."""
 
     def __init__(self, number: int) -> None:
         self._number = number
@@ -66,11 +76,13 @@ class Block:
         )
 
 
-def _notify(number: int, action: Callable[[Recorder, Site, Mapping[str, Any]], None]) -> None:
-    if (entry := _sites.get(number)) is None:
-        return
+def _notify[T](number: int, action: Callable[[Recorder, Site, Names], T]) -> T | None:
+    """Return the action's result, or None if the calling frame is not being recorded."""
+    if (entry := _sites.get(number)) is None or not entry[0].is_ready():
+        return None
     recorder, site = entry
     frame = sys._getframe(2)
     with recorder.guard():
-        recorder.resume(frame)
-        action(recorder, site, ChainMap(frame.f_locals, frame.f_globals))
+        if recorder.resume(id(frame), site):
+            return action(recorder, site, ChainMap(frame.f_locals, frame.f_globals))
+    return None

@@ -9,6 +9,7 @@ import re
 import weakref
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
+from functools import lru_cache
 from itertools import islice
 from pathlib import PurePath
 from types import BuiltinFunctionType, CodeType, FunctionType, ModuleType
@@ -187,7 +188,9 @@ def reachable(value: Any, names: Mapping[str, Any], visited: set[int]) -> Iterat
 def may_take_arrays(attributes: Iterable[str], used: list[Any], names: Mapping[str, Any]) -> bool:
     """Tell whether unwatched code, or a function that it uses, asks for a table's array."""
     functions = (each for each in used if _is_own_function(each, names))
-    inner = (name for each in functions for code in _codes(each.__code__) for name in code.co_names)
+    inner = (
+        name for each in functions for code in codes_in(each.__code__) for name in code.co_names
+    )
     return not _ARRAY_ACCESSORS.isdisjoint([*attributes, *inner])
 
 
@@ -195,17 +198,18 @@ def _is_own_function(value: Any, names: Mapping[str, Any]) -> bool:
     return type(value) is FunctionType and value.__module__ == names.get("__name__")
 
 
-def _global_names(code: CodeType) -> Iterator[str]:
+@lru_cache(maxsize=1024)  # a function may be called in a loop
+def _global_names(code: CodeType) -> tuple[str, ...]:
     # Attributes are among co_names too, and `df.sales` must not be taken for the table `sales`.
-    instructions = (each for inner in _codes(code) for each in dis.get_instructions(inner))
-    return (each.argval for each in instructions if each.opname == "LOAD_GLOBAL")
+    instructions = (each for inner in codes_in(code) for each in dis.get_instructions(inner))
+    return tuple(each.argval for each in instructions if each.opname == "LOAD_GLOBAL")
 
 
-def _codes(code: CodeType) -> Iterator[CodeType]:
+def codes_in(code: CodeType) -> Iterator[CodeType]:
     yield code
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
-            yield from _codes(constant)
+            yield from codes_in(constant)
 
 
 def transform(recorded: Any, change: Callable[[Any], Any]) -> Any:

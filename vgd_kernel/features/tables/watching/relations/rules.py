@@ -84,6 +84,8 @@ def apply_rule(step: Step) -> Relation:
 
 def calculates_across_rows(step: Step) -> bool:
     """Return whether a step's code calls a method such as ``shift`` or ``mean`` along a column."""
+    if step.operation.name == "get_group":
+        return False
     if any(call.name in _ACROSS_ROWS for call in step.operation.pending):
         return True
     code = step.code

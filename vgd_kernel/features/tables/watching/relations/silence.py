@@ -4,7 +4,7 @@ import threading
 import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from typing import Any
+from typing import Any, Literal
 
 import numpy as np
 
@@ -20,13 +20,13 @@ class _OnThisThread:
 
 
 @contextmanager
-def silenced() -> Iterator[None]:
-    """Ignore this thread's warnings.
+def silenced(action: Literal["ignore", "error"] = "ignore") -> Iterator[None]:
+    """Ignore this thread's warnings, or raise them.
 
     ``catch_warnings`` would also hide those of a cell that is running meanwhile.
     """
     filters: Any = warnings.filters
-    ignoring = ("ignore", _OnThisThread(), Warning, None, 0)
+    ignoring = (action, _OnThisThread(), Warning, None, 0)
     filters.insert(0, ignoring)
     try:
         with np.errstate(all="ignore"):

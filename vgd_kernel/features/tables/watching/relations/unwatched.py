@@ -1,4 +1,4 @@
-"""Loops, calls of the user's functions, and other code whose inside is not watched.
+"""Calls, loops and other code whose inside was not watched.
 
 Their rows are known in one case. pandas makes a new index whenever it moves rows, so a table that
 still has the very index of an input has that input's rows.
