@@ -107,3 +107,31 @@ def test_a_cell_shows_the_canvas_and_a_missing_package_is_named(lab: Lab, page: 
     page.evaluate("void window.jupyterapp.commands.execute('vgd:watch-pandas')")
     expect(page.locator(".jp-Dialog")).to_contain_text("Install VisualGridDev")
     page.keyboard.press("Escape")
+
+
+@pytest.mark.long
+def test_a_loop_has_its_turns_and_a_step_of_a_module_opens_its_file(lab: Lab, page: Page) -> None:
+    module = "\n" * 80 + 'def place(part, shops):\n    return part.merge(shops, on="shop")\n'
+    (lab.root / "their_module.py").write_text(module, "utf-8")
+    loop = (
+        "from their_module import place\n"
+        'placed = pd.concat([place(part, shops) for _, part in orders.groupby("shop")])'
+    )
+    page.set_viewport_size({"width": 1440, "height": 900})
+    tidy(page, lab)
+    open_lab(page, lab, write_notebook(lab, "looping.ipynb", READ, loop))
+    wait_for_kernel(page)
+    dock, grid = page.get_by_test_id("watch-dock"), page.get_by_test_id("data-grid")
+    page.locator(".jp-NotebookPanel-toolbar [data-command='vgd:watch-pandas']").click()
+    dock.get_by_test_id("watched-run-all").click()
+    expect(dock.get_by_test_id("watched-state")).to_have_text("5 steps · watching")
+    expect(dock.locator(".react-flow__node", has_text="merge")).to_contain_text("3 turns, 3 rows")
+
+    dock.get_by_test_id("finding").filter(has_text="Turn 2: 1 row of the left table").click()
+    expect(grid).to_contain_text("Lyno")
+    expect(page.locator(".jp-FileEditor .cm-line", has_text="part.merge")).to_be_in_viewport()
+    page.get_by_test_id("data-out").click()
+    page.get_by_test_id("data-port").select_option(index=2)
+    expect(grid).to_contain_text("FR")
+    picture(page, "watch-loop")
+    page.evaluate("window.jupyterapp.commands.execute('vgd:watch-pandas')")

@@ -5,6 +5,7 @@ import { CodeSpans, type Span } from '../../../../lab/cell/codeSpans.js';
 import type { Cursor, NotebookCode } from '../../../../lab/cell/notebookCode.js';
 import { Emitter } from '../../../../model/emitter.js';
 import type { CellsRequest, WatchedCells } from '../../canvas/watching/cells.js';
+import type { FileLine, ModuleFiles } from './ModuleFiles.js';
 
 /** The answer to `watch.spans`. */
 interface Spans {
@@ -12,12 +13,14 @@ interface Spans {
   readonly cells: Readonly<Record<string, string>>;
   /** By node ID. */
   readonly spans: Readonly<Record<string, Span>>;
+  /** The nodes that are written in a file, by their ID. */
+  readonly files: Readonly<Record<string, FileLine>>;
 }
 
 export class WatchedCode implements WatchedCells {
   readonly isActive = false;
   private readonly emitter = new Emitter();
-  private known: Spans = { cells: {}, spans: {} };
+  private known: Spans = { cells: {}, spans: {}, files: {} };
   private readonly spans = new CodeSpans(() => ({
     notebook: this.notebook,
     sources: new Map(Object.entries(this.known.cells)),
@@ -36,7 +39,8 @@ export class WatchedCode implements WatchedCells {
 
   constructor(
     private readonly notebook: NotebookCode,
-    private readonly request: CellsRequest
+    private readonly request: CellsRequest,
+    private readonly modules: ModuleFiles
   ) {
     // a cell's steps arrive as many changes, and one request serves them all
     let timer: ReturnType<typeof setTimeout> | undefined;
@@ -71,7 +75,9 @@ export class WatchedCode implements WatchedCells {
   }
 
   reveal(node: string): void {
-    this.spans.reveal(node);
+    const file = this.known.files[node];
+    if (file) void this.modules.show(file);
+    else this.spans.reveal(node);
   }
 
   // The canvas writes nothing into a notebook that it watches.
@@ -86,10 +92,11 @@ export class WatchedCode implements WatchedCells {
     const answer = await this.request.ask('watch.spans').catch(() => null);
     if (!answer) return;
     this.known = answer as unknown as Spans;
-    const { cells, spans } = this.known;
+    const { cells, spans, files } = this.known;
     const textOf = ({ cell, start, end }: Span): string => cells[cell]?.slice(start, end) ?? '';
     const calls = Object.entries(spans).map(([id, span]) => [id, textOf(span)] as const);
-    this.set({ calls: Object.fromEntries(calls) });
+    const inFiles = Object.entries(files).map(([id, { code }]) => [id, code] as const);
+    this.set({ calls: Object.fromEntries([...inFiles, ...calls]) });
     this.spans.highlight();
   }
 

@@ -18,6 +18,7 @@ import { reasonOf } from '../../../../model/reason.js';
 import { CELLS_REQUEST, type CellsRequest } from '../../canvas/watching/cells.js';
 import { WATCHED_TYPES } from '../../model/watched.js';
 import { startWatching, stopWatching } from './kernel.js';
+import { ModuleFiles } from './ModuleFiles.js';
 import { WatchDock } from './WatchDock.js';
 import { WatchedCode } from './WatchedCode.js';
 
@@ -128,10 +129,12 @@ function place(dock: WatchDock, services: Services): void {
   }
 }
 
-function linkCells({ shell }: JupyterFrontEnd, event: CustomEvent<CellsRequest>): void {
+function linkCells(app: JupyterFrontEnd, event: CustomEvent<CellsRequest>): void {
   const canvas = event.target as Node;
   const dock = [...docks].find(({ node }) => node.contains(canvas));
-  const host = dock?.notebook ?? outputHostOf(shell, canvas);
+  const host = dock?.notebook ?? outputHostOf(app.shell, canvas);
   const notebook = NotebookCode.of(host?.sessionContext.session?.id ?? '');
-  if (notebook) event.detail.cells = new WatchedCode(notebook, event.detail);
+  if (!notebook) return;
+  const modules = new ModuleFiles(app, notebook.panel);
+  event.detail.cells = new WatchedCode(notebook, event.detail, modules);
 }
