@@ -823,11 +823,11 @@ class _SharedMethods:
         """Stores messages on disk until the downstream nodes have delivered them."""
     def pipe(
         self, /, code: str | Callable[..., Any] = ..., *tables: NodeRef | DataFrame,
-        sandbox: NodeRef | str | bool | Mapping[str, Any] = "", wait_for_inputs: bool | None = None,
-        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None, **arguments: Any,
+        per_part: bool = False, sandbox: NodeRef | str | bool | Mapping[str, Any] = "",
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None, **arguments: Any,
     ) -> NodeRef:
         """Transforms a table with your own Python function, like `DataFrame.pipe` in pandas.
 

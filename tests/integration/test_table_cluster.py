@@ -1,5 +1,6 @@
 """Table queries on a real Dask cluster."""
 
+import os
 import re
 import sys
 import uuid
@@ -8,6 +9,7 @@ from itertools import pairwise
 import numpy as np
 import pandas as pd
 import polars as pl
+import psutil
 import pytest
 from patience import PATIENCE_S
 from servers import start_platform
@@ -21,7 +23,7 @@ from vgd_kernel.features.tables.nodes.add_column import AddColumn
 from vgd_kernel.features.tables.nodes.group_rows import GroupRows
 from vgd_kernel.features.tables.nodes.join_tables import JoinTables
 from vgd_kernel.features.tables.plan import lowering
-from vgd_kernel.features.tables.plan.cluster import partitions
+from vgd_kernel.features.tables.plan.cluster import batches, partitions
 from vgd_kernel.features.tables.plan.cluster.distribution import distribute
 from vgd_kernel.features.tables.plan.cluster.tasks import ClusterError
 from vgd_kernel.features.tables.plan.files import File
@@ -57,7 +59,7 @@ class Cluster:
             part.write_parquet(path := self.folder / f"{uuid.uuid4()}.parquet")
             scans.append((File.of(Source(path.name, path, "")), pl.scan_parquet(path)))
         query = lowering.scan(pl.concat(scan for _, scan in scans), table)
-        self.sources[query] = scans
+        self.sources[query] = batches.Source(scans)
         return query
 
     def collect(self, query, midway=lambda work: None):
@@ -133,13 +135,53 @@ def test_cancelling_a_killed_worker_and_missing_files(cluster, monkeypatch):
     assert cluster.workers["a"].poll() == -9
 
     # 3. a worker names the file that it does not have
-    path = next(iter(cluster.sources.values()))[0][0].path
+    path = next(iter(cluster.sources.values())).files[0][0].path
     path.write_bytes(path.read_bytes())
     with pytest.raises(ClusterError, match='Worker "b" has a different version of'):
         cluster.collect(query)
     path.unlink()
     with pytest.raises(ClusterError, match=f'Worker "b" cannot read .*{path.name}.*same path'):
         cluster.collect(query)
+
+
+@pytest.mark.long("integration/test_table_workers.py")
+@pytest.mark.timeout(1200)  # its shuffles have thousands of tasks
+def test_a_table_of_five_times_the_workers_memory_survives_a_killed_worker(tmp_path, monkeypatch):
+    limit_bytes, file_rows, file_count = 500e6, 100_000, 50
+    numbers, note = np.arange(file_rows), "x" * 1000
+    assert file_count * file_rows * len(note) >= 5 * 2 * limit_bytes
+    monkeypatch.chdir(tmp_path)
+    notes = pl.when(pl.col("id") % 4 > 0).then(pl.lit(f"{note} paid")).otherwise(pl.lit(note))
+    for at in range(file_count):
+        ids = pl.DataFrame({"id": at * file_rows + numbers})
+        ids.with_columns(note=notes, units=pl.col("id") % 5).write_parquet(f"orders-{at}.parquet")
+        payments = ids.select(id=file_count * file_rows - 1 - pl.col("id"))
+        payments.with_columns(bank=pl.col("id") % 9).write_parquet(f"payments-{at}.parquet")
+    flow = vgd.Flow("orders")
+    paid = flow.read_table("orders-*.parquet", run_in="dask")
+    paid = paid.filter_rows(vgd.col("note").str.ends_with("paid"))
+    paid = paid.join_tables(flow.read_table("payments-*.parquet", run_in="dask"), on="id")
+    paid.group_rows("bank", units=vgd.col("units").sum()).write_table("banks.parquet")
+
+    options = {"host": "127.0.0.1", "dashboard_address": "127.0.0.1:0", "threads_per_worker": 1}
+    with import_distributed().Client(n_workers=2, memory_limit=limit_bytes, **options) as client:
+        victim = psutil.Process(next(iter(client.run(os.getpid).values())))
+        progress = Work.progress
+
+        def kill_midway(work, activity=""):
+            counts = [*map(int, re.findall(r"\d+", activity))] if "tasks" in activity else ()
+            if counts and counts[0] >= counts[-1] / 3 >= 10 and not killed:
+                victim.kill()
+                killed.append(activity)
+            progress(work, activity)
+
+        killed = []
+        monkeypatch.setattr(Work, "progress", kill_midway)
+        statuses = str(flow.run(wait=True).engine.statuses())
+    assert killed
+    assert statuses.count("(cluster)") == 3, statuses
+    ids = pd.Series(np.arange(file_count * file_rows))[lambda ids: ids % 4 > 0]
+    assert list(pd.read_parquet("banks.parquet")["units"]) == list((ids % 5).groupby(ids % 9).sum())
 
 
 @pytest.mark.asyncio

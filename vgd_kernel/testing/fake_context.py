@@ -93,6 +93,7 @@ class FakeContext(CooperationMixin):
         self.completion_heard = True
         self.status_heard = False
         self.order_is_seen = self.may_defer = self.may_share_tables = False
+        self.may_defer_to_cluster = False
         self.failures_are_read = True
         self.wire_counts = (1,) * outputs
         self.steps_before: tuple[str, ...] = ()

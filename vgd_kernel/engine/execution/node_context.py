@@ -218,6 +218,17 @@ class NodeContext(CooperationMixin):
         return self._reaches_only(self._takes_deferred) and not any(self._node.plan.dead_ends)
 
     @property
+    def may_defer_to_cluster(self) -> bool:
+        """Like `may_defer`, but a receiver may also work on the parts of a table."""
+
+        def is_suitable(receiver: NodePlan) -> bool:
+            traits = receiver.traits
+            takes_parts = declares(type(traits), "works_on_parts") and traits.works_on_parts()
+            return (takes_parts and not receiver.loop) or self._takes_deferred(receiver)
+
+        return self._reaches_only(is_suitable) and not any(self._node.plan.dead_ends)
+
+    @property
     def may_share_tables(self) -> bool:
         """Whether a table reaches only table nodes, even if one of them fails."""
 

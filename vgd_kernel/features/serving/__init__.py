@@ -18,7 +18,7 @@ worker alike.
   `shipped_files`: the worker deletes those that it no longer needs.
 - `records`: a revision's versions, which `recorder` keeps for a server. `usage`: where they run.
 - `nodes`: *predict*, which calls `service`, or a remote service through `remote`.
-  `table_step` adds its predictions to a table.
+  `table_step` adds its predictions to a table, and `table_parts` to the parts of one on Dask.
 """
 
 from vgd_kernel.feature import Feature

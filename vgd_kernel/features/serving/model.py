@@ -85,6 +85,13 @@ class Predictions(Protocol):
     def shipment(self, model: str, version: int) -> dict[str, Any]:
         """Return the ``shipped`` that names the versions in use, if any; reads the disk."""
 
+    async def export(self, model: Predicting, version: int) -> tuple[Any, bytes]:
+        """Return the `Version` that a model from `open` would use now, and its file.
+
+        Raises:
+            VgdError: There is no such model, or it cannot be loaded.
+        """
+
     def connect(self, ctx: Context, model: str, url: str, token: str) -> Predicting:
         """Return a model of the service at an address."""
 

@@ -66,6 +66,11 @@ class RegisteredModels:
             return {}
         return dict(msgspec.json.decode(msgspec.json.encode(shipment or {})))
 
+    async def export(self, model: Predicting, version: int) -> tuple[Version, bytes]:
+        assert isinstance(model, Predictor), "it comes from `open`"
+        chosen = (await model.choose(version)).version
+        return chosen, await asyncio.to_thread(self._registry.read, chosen)
+
     def connect(self, ctx: Context, model: str, url: str, token: str) -> Predicting:
         from vgd_kernel.features.serving.remote import RemoteModel
 

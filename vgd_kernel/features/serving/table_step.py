@@ -71,8 +71,10 @@ class TableStep:
         errors: Why each row without a prediction has none, by position.
     """
 
-    def __init__(self, ctx: Context, model: Predicting, options: TableOptions, data: Any) -> None:
-        """Check the options against the table.
+    def __init__(
+        self, ctx: Context | None, model: Predicting, options: TableOptions, data: Any
+    ) -> None:
+        """Check the options against the table; ``ctx`` shows the progress.
 
         Raises:
             FlowError: The data is no table, lacks the input column, or has one of the new ones.
@@ -113,7 +115,7 @@ class TableStep:
             await self._request([])  # for the version, its type and its classes
         classes = self._class_columns()
         for start, rows in self._chunks():
-            if start:
+            if start and self._ctx:
                 self._ctx.status("blue", "ring", f"{start:,} of {self.total:,} rows")
             await self._predict_chunk(start, rows)
         failures = failures_among(self.errors)

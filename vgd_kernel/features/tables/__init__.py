@@ -61,6 +61,7 @@ FEATURE = Feature(
         "steps.file_rows",
         "steps.frames",
         "steps.matcher",
+        "steps.planning",
         "steps.step",
         "steps.table",
         "steps.waiting_tables",

@@ -75,6 +75,10 @@ class Traits:
         """Return whether it accepts a table that is not computed yet from a sender."""
         return False
 
+    def works_on_parts(self) -> bool:
+        """Return whether it accepts a table that the cluster has yet to compute."""
+        return False
+
     def copies_table(self) -> bool:
         """Return whether it gives its code only a copy of the table that it receives."""
         return False
@@ -237,7 +241,7 @@ for _name in TRAITS:
 TypeTrait = Literal[
     "branch_names", "check_note", "comparisons", "copies_table", "is_query", "is_silent",
     "knows_senders", "may_name_columns", "missing_setting", "reads_markdown", "reports_load",
-    "starts_traces", "takes_deferred", "version_fields", "writes",
+    "starts_traces", "takes_deferred", "version_fields", "works_on_parts", "writes",
 ]  # fmt: skip
 """The traits that are looked up on a class."""
 

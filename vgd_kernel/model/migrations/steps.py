@@ -72,7 +72,7 @@ MIGRATIONS = (
     ),
     Migration(2, "offer", rewrite=_callers_do_not_approve),
     Migration(2, "outbox", rewrite="waiting_when_full", undigested=("when_full",)),
-    Migration(1, "pipe", {"tables": [], "namedTables": {}}),
+    Migration(1, "pipe", {"tables": [], "namedTables": {}, "perPart": False}),
     Migration(
         1,
         "pivot table",

@@ -115,6 +115,10 @@ class PlatformContext(Context, Protocol):
         """Whether every receiver of a message sent now accepts a `Deferred` table."""
 
     @property
+    def may_defer_to_cluster(self) -> bool:
+        """Like `may_defer`, for a table on the cluster, which more nodes accept."""
+
+    @property
     def may_share_tables(self) -> bool:
         """Whether no user code can reach the arrays of a table that is sent now."""
 

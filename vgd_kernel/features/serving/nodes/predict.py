@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Iterable, Mapping
+from functools import partial
 from typing import Any, ClassVar, Literal
 from urllib.parse import urlsplit
 
@@ -9,7 +10,7 @@ from pydantic import Field
 
 from vgd_kernel.features.ai.rows.failures import EMPTY_INPUT, failure_warning
 from vgd_kernel.features.serving.errors import DataError
-from vgd_kernel.features.serving.model import Prediction, Predictions, Where
+from vgd_kernel.features.serving.model import Predicting, Prediction, Predictions, Where
 from vgd_kernel.features.serving.table_step import (
     Probabilities,
     TableOptions,
@@ -18,6 +19,7 @@ from vgd_kernel.features.serving.table_step import (
     numeric_inputs,
     quoted_columns,
 )
+from vgd_kernel.features.tables.steps.planning import PartFunction, apply_to_parts
 from vgd_kernel.features.tables.steps.step import add_warnings
 from vgd_kernel.features.tables.stray_text import with_numbers
 from vgd_kernel.model import Context, Message, NodeSpec, Receive, hidden_field, text_field
@@ -26,9 +28,10 @@ from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.node import FindService
 from vgd_kernel.toolkit.runtime.append_log import warn_of_failed_rows
-from vgd_kernel.toolkit.security.confinement import Policy
+from vgd_kernel.toolkit.security.confinement import Policy, policy_of
 from vgd_kernel.toolkit.security.credentials import CredentialModes, NodeWithCredentials
 from vgd_kernel.toolkit.security.guard import Reach
+from vgd_kernel.toolkit.values.deferred import is_deferred
 
 _PLACES = {"auto": "Event loop", "sandbox": "Sandbox", "service": "Model service"}
 _PROBABILITIES = {"false": "No", "true": "Yes", "auto": "If the model has them"}
@@ -59,6 +62,9 @@ class Predict(NodeWithCredentials):
     If the model rejects a DataFrame's numbers as text, the node converts them, and fails at a
     word among them. For scikit-learn, `null` and NaN are both missing values, and the columns that
     a leading `ColumnTransformer` drops are not needed.
+
+    A table on the Dask cluster is predicted by its workers, unless there is an **Error column**.
+    `msg.prediction` then has only the `model` and its `version`.
 
     Queued messages are predicted as one batch and keep their order. Version 0 follows
     `vgd model use` while the flow runs. A deployment records the versions that are active when it
@@ -157,6 +163,9 @@ class Predict(NodeWithCredentials):
     def is_idempotent(self) -> bool:
         return True
 
+    def works_on_parts(self) -> bool:
+        return self._table_options() is not None
+
     def reach(self) -> Reach:
         return Reach(hosts=[self._address()] if self.run_in == "service" else [])
 
@@ -214,7 +223,31 @@ class Predict(NodeWithCredentials):
                 ctx.status("yellow" if failures else "green", "dot", status)
             return msg
 
-        return ctx.parallel(work, at_once=16 if self.run_in == "service" or options else 256)
+        if options is None:
+            return ctx.parallel(work, at_once=16 if self.run_in == "service" else 256)
+
+        async def work_on_table(msg: Message) -> Message | None:
+            if not is_deferred(msg.get("payload")):
+                return await work(msg)
+            prepare = partial(self._part_function, ctx, model, options, msg)
+            return await apply_to_parts(ctx, self, msg, prepare, work)
+
+        return ctx.parallel(work_on_table, at_once=16)
+
+    async def _part_function(
+        self, ctx: Context, model: Predicting, options: TableOptions, msg: Message
+    ) -> PartFunction | str:
+        """Return the prediction for the cluster's workers, or why it cannot run there."""
+        from vgd_kernel.features.serving.table_parts import part_function
+
+        if self.run_in != "auto" or policy_of(ctx).confined:
+            return "Its model runs in a sandbox or a service."
+        if self.error_column:
+            return "It has an error column, whose failures are counted in the whole table."
+        models = ctx.service(Predictions)  # type: ignore[type-abstract]  # a protocol
+        version, content = await models.export(model, self.version)
+        msg["prediction"] = {"model": version.name, "version": version.version}
+        return await asyncio.to_thread(part_function, version, content, options)
 
     def _table_options(self) -> TableOptions | None:
         """Return the settings for tables; None if the prediction replaces the payload."""

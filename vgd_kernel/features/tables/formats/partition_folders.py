@@ -61,7 +61,10 @@ class _LocalFolder:
 
     def drafts(self) -> tempfile.TemporaryDirectory[str]:
         self._root.mkdir(parents=True, exist_ok=True)
-        return tempfile.TemporaryDirectory(dir=self._root, prefix=".draft-")  # on the same disk
+        # It is on the same disk. After a failure, a worker may still be writing to it.
+        return tempfile.TemporaryDirectory(
+            dir=self._root, prefix=".draft-", ignore_cleanup_errors=True
+        )
 
     def open(self, path: Path) -> IO[bytes]:
         self._guard.check_path(self._root / path)

@@ -5,7 +5,8 @@ from __future__ import annotations
 import contextlib
 import itertools
 import re
-from collections.abc import Collection, Iterable, Iterator
+import secrets
+from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import replace
 from decimal import Decimal
 from pathlib import Path
@@ -50,15 +51,20 @@ from vgd_kernel.features.tables.pandas_helpers.strings import spell_cell
 from vgd_kernel.features.tables.refusal import RefusalError, Remedy
 from vgd_kernel.features.tables.steps.table import Table, counted, kind_of
 
+DRAFT = "__vgd_draft"
+
 
 def write_partitions(
-    batches: Iterable[pd.DataFrame],
+    batches: Iterable[pd.DataFrame] | Callable[[Path], Iterable[pd.DataFrame]],
     name: str,
     style: Style,
     publishing: Publishing,
     options: Options,
 ) -> list[str]:
     """Write all files as drafts, then put them in place of the old ones; return warnings.
+
+    Instead of ``batches``, a function may fill the folder of the drafts with `write_draft`. It
+    returns tables with a row for each file: the keys, and the name in the column `DRAFT`.
 
     Raises:
         FieldError: They cannot be written.
@@ -74,7 +80,9 @@ def write_partitions(
         old = {path for path in files if is_partitioned(str(path))}
         with folder.drafts() as drafts:
             writer = _Writer(folder, shown, old, Path(drafts), style.of(name), publishing, options)
-            if style.keys:
+            if callable(batches):
+                writer.write(batches(Path(drafts)), are_drafted=True)
+            elif style.keys:
                 [frame] = batches
                 writer.upsert(plain(frame))
             else:
@@ -83,6 +91,24 @@ def write_partitions(
         reason = getattr(error, "strerror", None) or error
         raise TableError(f"Could not write {shown}: {reason}.") from error
     return list(dict.fromkeys(writer.warnings))
+
+
+def write_draft(
+    rows: pd.DataFrame, drafts: Path, style: Style, publishing: Publishing
+) -> tuple[str, list[str]]:
+    """Write some rows of one partition, without its keys; return the file's name and warnings.
+
+    The name is random, so that the files of a repeated call are never mixed.
+
+    Raises:
+        FieldError: They cannot be written.
+    """
+    name, style = f".{secrets.token_hex(16)}{_suffix(style)}", replace(style, partition_by=())
+    return name, write(rows, str(drafts / name), style, publishing, Options())
+
+
+def _suffix(style: Style) -> str:
+    return next(suffix for suffix in SUFFIXES if SUFFIXES[suffix] == style.format)
 
 
 def keys_by_stored_file(
@@ -127,7 +153,7 @@ class _Writer:
         self.warnings: list[str] = []
         self._folder, self._old, self._draft_folder, self._style = folder, old, drafts, style
         self._shown, self._publishing, self._options = shown, publishing, options
-        self._suffix = next(suffix for suffix in SUFFIXES if SUFFIXES[suffix] == style.format)
+        self._suffix = _suffix(style)
         self._drafts: dict[Path, Path] = {}  # by their targets
         self._keeps_others = style.appends or style.keeps_partitions or bool(style.keys)
         self._staying_partitions: set[Path] = set()
@@ -141,16 +167,21 @@ class _Writer:
             if style.format == "parquet":
                 self._stored_types = _stored_types(folder, old)
 
-    def write(self, batches: Iterable[pd.DataFrame]) -> None:
+    def write(self, batches: Iterable[pd.DataFrame], *, are_drafted: bool = False) -> None:
         """Add the rows, or replace partitions with them."""
         style, old = self._style, self._old
-        if self._keeps_others:
+        if self._keeps_others and not are_drafted:
             batches = map(self._fit_documents, batches)
         for partition, rows in self._partitions(batches):
             if rows.empty and (self._drafts or (old and self._keeps_others)):
                 continue
             target = _free_path(partition, self._suffix, self._drafts, old if style.appends else ())
-            self._draft_rows(rows, target)
+            if are_drafted and len(rows):
+                self._folder.check(target)
+                self._drafts[target] = self._draft_folder / rows[DRAFT].item()
+                self._give_stored_types(self._drafts[target])
+            else:
+                self._draft_rows(rows, target)
         written_partitions = {target.parent for target in self._drafts}
         others = {path for path in old if path.parent not in written_partitions}
         if not (self._keeps_others or style.removes_partitions):
@@ -290,6 +321,9 @@ class _Writer:
         self.warnings += write(
             rows, str(draft), style, self._publishing, self._options, shown=self._shown
         )
+        self._give_stored_types(draft)
+
+    def _give_stored_types(self, draft: Path) -> None:
         if self._stored_types is not None:
             if not self._old:  # the first file decides the types that are still open
                 self._stored_types = StoredColumns(draft).types | self._stored_types

@@ -376,7 +376,7 @@ def remote_files(url: str, options: Options) -> dict[str, str]:
         TableError: There is none, or they cannot be listed.
     """
     protocol = url.partition("://")[0].lower()
-    with _remote_errors(url, protocol, options):
+    with remote_errors(url, protocol, options):
         system, path = file_system(url, protocol, options)
         names, _ = _remote_names(system, path)
         if not names:
@@ -386,25 +386,32 @@ def remote_files(url: str, options: Options) -> dict[str, str]:
         return {system.unstrip_protocol(name): str(listed.get(name)) for name in names}
 
 
+def remote_sources(system: Any, path: str) -> dict[str, Source]:
+    """Return the tables at a path of a file system, by their paths; none has a local file yet."""
+    names, warnings = _remote_names(system, path)
+    if not names:
+        raise FileNotFoundError(path)
+    _check_count(names)
+    _refuse_delta_lake(map(PurePosixPath, {*names} - {path}), system.isdir)
+    base = re.sub(r"[^/]*[*?[].*", "", path) if names != [path] else posixpath.dirname(path)
+    described = _described([relative_path(name, base or ".") for name in names])
+    return {
+        name: Source(label, Path(), system.unstrip_protocol(name), constants, warnings=warnings)
+        for name, (label, constants) in zip(names, described, strict=True)
+    }
+
+
 def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterator[Source]:
-    with _remote_errors(url, protocol, options):
+    with remote_errors(url, protocol, options):
         system, path = file_system(url, protocol, options)
-        names, warnings = _remote_names(system, path)
-        if not names:
-            raise FileNotFoundError(path)
-        _check_count(names)
-        _refuse_delta_lake(map(PurePosixPath, {*names} - {path}), system.isdir)
-        base = re.sub(r"[^/]*[*?[].*", "", path) if names != [path] else posixpath.dirname(path)
-        described = _described([relative_path(name, base or ".") for name in names])
-        for name, (label, constants) in zip(names, described, strict=True):
+        for name, source in remote_sources(system, path).items():
             with system.open(name, "rb") as file:
-                origin = system.unstrip_protocol(name)
-                source = _saved(label, origin, _chunks(file), scratch, options)
-            yield replace(source, constants=constants, warnings=warnings)
+                saved = _saved(source.name, source.origin, _chunks(file), scratch, options)
+            yield replace(source, path=saved.path)
 
 
 @contextmanager
-def _remote_errors(url: str, protocol: str, options: Options) -> Iterator[None]:
+def remote_errors(url: str, protocol: str, options: Options) -> Iterator[None]:
     shown = without_secrets(url)
     try:
         yield

@@ -4,6 +4,7 @@ import ast
 import asyncio
 import json
 from collections.abc import Callable, Sequence
+from functools import cache, partial
 from typing import Any, ClassVar, Self
 
 from pydantic import Field, ValidationInfo, field_validator
@@ -14,6 +15,7 @@ from vgd_kernel.features.tables.steps.function_step import (
     apply_function,
     run_function,
 )
+from vgd_kernel.features.tables.steps.planning import PartFunction, Write, apply_to_parts
 from vgd_kernel.features.tables.steps.sources import read_at_start
 from vgd_kernel.features.tables.steps.step import step_spec
 from vgd_kernel.features.tables.steps.table_groups import group_handler
@@ -24,8 +26,9 @@ from vgd_kernel.model.form import hint
 from vgd_kernel.model.message import SENDER, clone_value
 from vgd_kernel.model.node import FiresOn, hidden_field
 from vgd_kernel.nodes.function._python_node import PythonCodeNode
-from vgd_kernel.nodes.function._python_work import bound_to_loop
+from vgd_kernel.nodes.function._python_work import TableWork, bound_to_loop
 from vgd_kernel.toolkit.python.table_functions import TableCall, first_parameter, handle_of
+from vgd_kernel.toolkit.runtime.folders import folder_of
 from vgd_kernel.toolkit.runtime.items import Item, item_of
 from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.security.confinement import sandbox_field
@@ -60,6 +63,10 @@ class Pipe(PythonCodeNode):
     variable, and `display(value)`. Files, imports, packages and the **sandbox** work as in the
     *python* node.
 
+    With **Works on any part**, a table on the Dask cluster stays there: the function is called for
+    a sample, and then for each part. Turn it on only if no row's result depends on other rows. A
+    rank, a share of a total or `nlargest` would be wrong.
+
     The **preview** runs the function in a sandbox without files or the network, so that editing has
     no side effects. If the function needs them, later steps get their columns from the last run.
 
@@ -91,6 +98,12 @@ class Pipe(PythonCodeNode):
         description="The nodes whose tables the function gets after the first one.",
     )
     named_tables: dict[str, str] = hidden_field({}, alias="namedTables")
+    per_part: bool = Field(
+        default=False,
+        alias="perPart",
+        title="Works on any part",
+        description="On the cluster, the workers call the function for each part of the table.",
+    )
     sandbox: str = sandbox_field()
 
     serves_many_items: ClassVar[bool] = True
@@ -117,6 +130,8 @@ class Pipe(PythonCodeNode):
                 f'arguments: "{min(repeated)}" is also the keyword of a further table. Remove one '
                 "of them."
             )
+        if self.per_part and (senders or self.is_source()):
+            raise ValueError("perPart: Only a function of exactly one table can work on its parts.")
         return self
 
     def keyword_arguments(self) -> dict[str, Any]:
@@ -208,6 +223,9 @@ class Pipe(PythonCodeNode):
     def copies_table(self) -> bool:
         return True
 
+    def works_on_parts(self) -> bool:
+        return self.per_part
+
     def start(self, ctx: Context) -> Receive:
         with field(ctx, "code"):
             _check_function(self.code)
@@ -218,7 +236,33 @@ class Pipe(PythonCodeNode):
             return _source_handler(ctx, call)
         if self.combines_inputs():
             return self._group_handler(ctx, call)
-        return FunctionSteps().handler(ctx, call)
+        if not self.per_part:
+            return FunctionSteps().handler(ctx, call)
+        part_function = cache(partial(self._part_function, ctx, arguments))
+
+        async def prepare() -> PartFunction | str:
+            return part_function()
+
+        async def on_cluster(msg: Message, in_memory: Write) -> Message | None:
+            return await apply_to_parts(ctx, self, msg, prepare, in_memory)
+
+        return FunctionSteps().handler(ctx, call, on_cluster)
+
+    def _part_function(self, ctx: Context, arguments: dict[str, Any]) -> PartFunction | str:
+        """Return the function for the cluster's workers, or why it cannot run there."""
+        import cloudpickle  # type: ignore[import-untyped]  # it has no types
+
+        if self._worker_policy(ctx, "thread") is not None:
+            return "The workers do not have its sandbox or its Python environment."
+        if name := bound_to_loop(self.code):
+            return f"The workers do not have {name}. Pass the value as an argument."
+        work, folder = TableWork(self._work(ctx, "dask")), folder_of(ctx.service)
+
+        def function(table: Any) -> Any:
+            return work({"tables": [table], "named_tables": {}, "arguments": arguments})
+
+        packed = folder.portable(cloudpickle.dumps(function), is_remote=True)
+        return PartFunction(folder.wrap(function), packed)
 
     def _with_values(self, call: TableCall, current_item: Callable[[], Item | None]) -> TableCall:
         """Return a call that also passes the values of a loop's item that the function declares."""

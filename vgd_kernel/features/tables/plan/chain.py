@@ -22,6 +22,7 @@ from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes.write_table import WriteTable
 from vgd_kernel.features.tables.plan import sinks
 from vgd_kernel.features.tables.plan.cluster.tasks import ClusterError
+from vgd_kernel.features.tables.plan.function_table import plan_function
 from vgd_kernel.features.tables.plan.group_table import GroupTable, table_of
 from vgd_kernel.features.tables.plan.join_gaps import (
     check_sums,
@@ -35,13 +36,14 @@ from vgd_kernel.features.tables.plan.query_resources import OutOfMemoryError, Wo
 from vgd_kernel.features.tables.plan.table import (
     LazyTable,
     SourceTable,
+    StepTable,
     TableFailedError,
 )
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.features.tables.steps.file_rows import keeps_index, numbered_by
 from vgd_kernel.features.tables.steps.gap_notes import input_gaps, note_inputs, note_output
-from vgd_kernel.features.tables.steps.handover import convert_payload
-from vgd_kernel.features.tables.steps.planning import Waiting, Write
+from vgd_kernel.features.tables.steps.handover import convert_payload, unseal_payload
+from vgd_kernel.features.tables.steps.planning import Prepare, Waiting, Write
 from vgd_kernel.features.tables.steps.step import TableStep, add_warnings
 from vgd_kernel.features.tables.steps.table import counted, quoted
 from vgd_kernel.features.tables.steps.warnings import show_result
@@ -60,6 +62,12 @@ T = TypeVar("T")
 
 _PROGRESS_S = 0.5
 _NOT_RUN = "not run: an earlier node failed"
+_OFF_CLUSTER = "This step does not run on the cluster."
+_GROUPS_LEAVE = "The later steps do not run on the cluster, because groups are loaded into memory."
+_ROWS_LEAVE = (
+    "The later steps do not run on the cluster, because the next one needs the whole table. A pipe "
+    "does not need it if it has per_part=True."
+)
 
 _query_lock = threading.Lock()
 """Serializes queries: each one uses all cores and assumes that all free memory is its own."""
@@ -197,15 +205,40 @@ class Link:
                 note_inputs(ctx, msg, await _in_thread(ctx, self._settings, find_gaps))
             return await step.in_memory(ctx, msg, *frames)
         note_jumps(ctx.id, msg, jumps[0] if keeps_index(step) else ())
-        table.origin = Origin(ctx, dict(msg), began_s=self._began_s)
         table.input_gaps = gaps
-        if table.is_summary or not self._continues():
+        return await self._pass_on(table, msg)
+
+    async def apply(self, msg: Message, prepare: Prepare, in_memory: Write) -> Message:
+        """Add a function to a query on the cluster, or else give it the whole table."""
+        ctx, source = self._ctx, msg["payload"]
+        self._inputs = [source]
+        try:
+            if isinstance(function := await prepare(), str):
+                raise NotLowered(function)
+            table = await _in_thread(ctx, self._settings, partial(plan_function, source, function))
+        except NotLowered as refusal:
+            reason = str(refusal)
+        else:
+            return await self._pass_on(table, msg)
+        ctx.log(f"{_OFF_CLUSTER} {reason}")
+        msg["payload"] = await self._computed(source, msg, reason)
+        await convert_payload(msg, keeps_arrow=False)
+        await unseal_payload(ctx, msg)
+        return await in_memory(msg)
+
+    async def _pass_on(self, table: StepTable, msg: Message) -> Message:
+        ctx = self._ctx
+        table.origin = Origin(ctx, dict(msg), began_s=self._began_s)
+        if table.is_summary or not self._continues(table):
             try:
                 msg["payload"] = await self._computed(table, msg)
             except OutOfMemoryError as error:
-                if isinstance(table, GroupTable) or not (error.is_of_loading and self._continues()):
+                may_stream = error.is_of_loading and self._continues(table)
+                if isinstance(table, GroupTable) or not may_stream:
                     raise
             else:
+                if table.why_local == "" and any(ctx.wire_counts[:1]):
+                    ctx.log(_GROUPS_LEAVE if table.is_summary else _ROWS_LEAVE)
                 note_output(ctx, msg, await asyncio.to_thread(outline_of, table))
                 return msg
         table.origin.began_s = None  # the node that runs the query shows its time
@@ -240,8 +273,10 @@ class Link:
                 raise error
         return msg
 
-    def _continues(self) -> bool:
-        return self._ctx.may_defer and any(self._ctx.wire_counts[:1])
+    def _continues(self, table: LazyTable) -> bool:
+        ctx = self._ctx
+        may_defer = ctx.may_defer_to_cluster if table.asks_for_cluster else ctx.may_defer
+        return may_defer and any(ctx.wire_counts[:1])
 
     async def write(self, node: WriteTable, msg: Message, write: Write) -> Message:
         """Write the table in batches, unless its format or the next nodes need all of it."""
@@ -265,7 +300,20 @@ class Link:
                     return written
             return None
 
+        why_local = "The workers write only partitions, and not a single file."
+
         def stream_or_reuse(work: Work) -> sinks.Written | None:
+            nonlocal why_local
+            if style.partition_by and table.asks_for_cluster:
+                from vgd_kernel.features.tables.plan.cluster.writing import write_on_workers
+
+                try:
+                    written = write_on_workers(table, path, style, publishing, work, guard)
+                except NotLowered as refusal:
+                    why_local = str(refusal)
+                else:
+                    why_local = ""
+                    return written
             if style.partition_by:
                 return stream(work)
             return self._reused(table, partial(stream, work), Path(path).expanduser())
@@ -287,11 +335,18 @@ class Link:
                 if warning := node.escape_warning(escaped):
                     ctx.log(warning, level="warn")
                 add_warnings(msg, warnings)
-                show_result(ctx, node.status_text(rows, escaped), warnings, self._began_s)
+                text = node.status_text(rows, escaped)
+                if table.asks_for_cluster:
+                    text += _place_text(is_local=bool(why_local))
+                    if why_local:
+                        ctx.log(f"{_OFF_CLUSTER} {why_local}")
+                show_result(ctx, text, warnings, self._began_s)
                 msg["filename"] = path if limits_of(ctx.service).file_folder else name
                 if not ctx.may_defer:  # the flow was edited meanwhile
                     msg["payload"] = await self._computed(table, msg)
                 return msg
+        if table.asks_for_cluster:
+            ctx.log(f"{_OFF_CLUSTER} {reason or why_local}")
         msg["payload"] = await self._computed(table, msg, reason)
         return await write(msg)
 
@@ -327,6 +382,10 @@ class Link:
         return result
 
 
+def _place_text(*, is_local: bool) -> str:
+    return " (not distributed)" if is_local else " (cluster)"
+
+
 def _report(table: LazyTable, msg: Message) -> None:
     """Show at each node what its step has done; every branch's message gets the warnings."""
     for each in table.steps():
@@ -341,7 +400,7 @@ def _report(table: LazyTable, msg: Message) -> None:
         if each.refusal:
             origin.ctx.log(f"This step runs in memory. {each.refusal}")
         elif each.why_local:
-            origin.ctx.log(f"This step does not run on the cluster. {each.why_local}")
+            origin.ctx.log(f"{_OFF_CLUSTER} {each.why_local}")
         for warning in warnings:
             origin.ctx.log(warning, level="warn", msg=origin.msg)
         text = outcome.rows_text or "ran in query"
@@ -349,9 +408,7 @@ def _report(table: LazyTable, msg: Message) -> None:
             text += f", on {quoted(each.common_keys)}"
         text += outcome.dropped_text
         if each.why_local is not None:
-            text += (
-                " (not distributed)" if each.why_local or outcome.is_by_reference else " (cluster)"
-            )
+            text += _place_text(is_local=bool(each.why_local) or outcome.is_by_reference)
         if outcome.warnings:
             text += f", {counted(len(outcome.warnings), 'warning')}"
         details: dict[str, object] = {"highlight": outcome.highlight} if outcome.highlight else {}

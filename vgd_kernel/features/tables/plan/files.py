@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -19,6 +19,9 @@ if TYPE_CHECKING:
 
 SAMPLE_ROWS = 1000
 
+type Opener = Callable[[Path], pl.LazyFrame]
+"""Scans a copy of a file. It can be pickled."""
+
 _TICK_S, _COARSE_TICK_S = 0.02, 2.0
 """A file can change without a new timestamp for so long; FAT counts in steps of 2 s."""
 
@@ -33,12 +36,17 @@ class ChangedError(TableError):
 
 @dataclass(frozen=True, slots=True)
 class File:
-    """A file in one state; ``path`` is absolute and has no symbolic links."""
+    """A file in one state; ``path`` is absolute and has no symbolic links.
+
+    An object on S3 also has a ``url`` and an ``etag``, and its path is that of a copy.
+    """
 
     name: str
     path: Path
     stamp: tuple[int, ...]
     constants: Constants = ()
+    url: str = ""
+    etag: str = ""
 
     @classmethod
     def of(cls, source: Source) -> File:
@@ -102,6 +110,8 @@ class Scan:
         rows: The number of all rows.
         first_rows: So many rows of the reading are the first of the table.
         checksums: The CRC-32 of each file to which rows can be appended.
+        openers: Give the ``parts`` from copies of the files.
+        part_rows: The number of rows in each file, if that is known.
     """
 
     frame: pl.LazyFrame
@@ -110,3 +120,5 @@ class Scan:
     rows: int
     first_rows: int
     checksums: Mapping[File, int] = field(default_factory=dict)
+    openers: Sequence[Opener] = ()
+    part_rows: Sequence[int] = ()

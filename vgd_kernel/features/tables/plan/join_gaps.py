@@ -13,6 +13,7 @@ import pandas as pd
 
 from vgd_kernel.features.tables.nodes.group_rows import GroupRows
 from vgd_kernel.features.tables.nodes.join_tables import JoinTables
+from vgd_kernel.features.tables.plan.function_table import FunctionTable
 from vgd_kernel.features.tables.plan.query_resources import Work
 from vgd_kernel.features.tables.plan.table import LazyTable, StepTable, TableFailedError
 from vgd_kernel.features.tables.refusal import RefusalError
@@ -79,7 +80,7 @@ def _outlines(values: Sequence[Any], known: Sequence[Gaps]) -> list[Gaps]:
 
 def _outline(table: StepTable) -> Followed | None:
     """Follow the gaps through a step without any rows; None if there are none."""
-    if not has_gaps(table):
+    if isinstance(table, FunctionTable) or not has_gaps(table):  # a function may fill them
         return None
     if table not in _followed:
         gaps, _followed[table] = _outlines(table.inputs, table.input_gaps), None

@@ -4,8 +4,10 @@ A column's pandas dtype depends on whether it has any nulls. The footers record 
 gets excerpts that have nulls in the same columns, and decides the dtypes itself.
 """
 
+import io
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import nullcontext
 from datetime import datetime
 from itertools import accumulate, chain, islice
 from operator import contains
@@ -36,8 +38,15 @@ _MAX_CATEGORY_BYTES = 900_000
 """From 1 MiB on, writers may stop listing the values at the start of a column."""
 
 
-def scan_parquet(files: Sequence[File], options: Options, scratch: Path) -> Scan:
+def scan_parquet(
+    files: Sequence[File],
+    options: Options,
+    scratch: Path,
+    open_object: Callable[[File], Any] | None = None,
+) -> Scan:
     """Return the scan of files with the same columns.
+
+    With ``open_object``, they are not on this machine, and the scan's frames have no rows.
 
     Raises:
         NotScannedError: The reader has to read them.
@@ -47,7 +56,8 @@ def scan_parquet(files: Sequence[File], options: Options, scratch: Path) -> Scan
     excerpts: dict[object, Part] = {}
     categories: dict[str, Any] = {}
     damaged: list[tuple[File, list[int]]] = []
-    rows, columns, intact = 0, None, None
+    counts, columns, intact = list[int](), None, None
+    opened: Callable[[File], Any] = open_object or (lambda file: nullcontext(file.path))
 
     def read_excerpt(file: File, source: Any, nulls: Sequence[int]) -> Part:
         excerpt = file.at(scratch / "excerpt.parquet")
@@ -58,9 +68,13 @@ def scan_parquet(files: Sequence[File], options: Options, scratch: Path) -> Scan
 
     for file in files:
         options.progress(f"checking {file.name}")
-        if int96_unit(file.at(file.path)) != "ns":
-            raise NotScannedError(f"{file.name} has INT96 timestamps before 1677 or after 2262.")
-        with parquet.ParquetFile(file.path, buffer_size=2**16, pre_buffer=False) as source:
+        with (
+            opened(file) as content,
+            parquet.ParquetFile(content, buffer_size=2**16, pre_buffer=False) as source,
+        ):
+            if int96_unit(file.at(content)) != "ns":
+                text = f"{file.name} has INT96 timestamps before 1677 or after 2262."
+                raise NotScannedError(text)
             schema, count = source.schema_arrow, source.metadata.num_rows
             own = _columns(schema, file, is_alone=len(files) == 1)
             if own != (columns := columns or own):
@@ -71,7 +85,7 @@ def scan_parquet(files: Sequence[File], options: Options, scratch: Path) -> Scan
             dtypes = str((schema.pandas_metadata or {}).get("columns"))
             gaps = tuple(cell.is_valid for _, cell in file.constants)
             pattern = dtypes, gaps, count > 0, *((each > 0, each == count) for each in nulls)
-            rows += count
+            counts.append(count)
             try:
                 _check_categories(source, categories)
                 _check_maps(source)
@@ -85,26 +99,43 @@ def scan_parquet(files: Sequence[File], options: Options, scratch: Path) -> Scan
     for file, nulls in damaged:  # their footers still say which columns have nulls
         if intact is None:
             raise NotScannedError("No partition can be read.")
-        with parquet.ParquetFile(intact.path) as source:
+        with opened(intact) as content, parquet.ParquetFile(content) as source:
             excerpts[file] = read_excerpt(file, source, [int(each > 0) for each in nulls])
     names = [name for name, _ in columns or ()]
-    stored = pl.scan_parquet(files[0].path, glob=False, hive_partitioning=False).collect_schema()
+    with opened(files[0]) as content:
+        first = _footer(content) if open_object else content
+    stored = pl.scan_parquet(first, glob=False, hive_partitioning=False).collect_schema()
+    types = {name: stored[name] for name in names}
 
     def scan(paths: list[Path], hive: Mapping[str, pl.DataType]) -> pl.LazyFrame:
         return pl.scan_parquet(
             paths,
             glob=False,
-            schema={name: stored[name] for name in names},  # a selection would prevent skipping
+            schema=types,  # a selection would prevent skipping
             hive_partitioning=bool(hive),
             hive_schema=dict(hive) or None,
             extra_columns="ignore",
         )
 
-    whole = scan([file.path for file in files], _hive_schema(files, names))
-    parts = [scan([file.path], {}) for file in files]
+    if open_object:
+        whole = pl.LazyFrame(schema=types)
+        parts = [whole] * len(files)
+    else:
+        whole = scan([file.path for file in files], _hive_schema(files, names))
+        parts = [scan([file.path], {}) for file in files]
+    openers = [lambda path: scan([path], {})] * len(files)
     read = [*excerpts.values()]
     first_rows = 0 if damaged else max(0, len(read[0][1].frame) - 2)
-    return Scan(whole, parts, joined(read, options), rows, first_rows)
+    reading = joined(read, options)
+    return Scan(whole, parts, reading, sum(counts), first_rows, openers=openers, part_rows=counts)
+
+
+def _footer(file: Any) -> io.BytesIO:
+    """Return a file without its rows; polars would read all of an open file for its schema."""
+    file.seek(-8, io.SEEK_END)
+    size_bytes = int.from_bytes(file.read(4), "little")
+    file.seek(-8 - size_bytes, io.SEEK_END)
+    return io.BytesIO(b"PAR1" + file.read())
 
 
 def _hive_schema(files: Sequence[File], names: list[str]) -> Mapping[str, pl.DataType]:

@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import sys
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import cache, lru_cache
 from importlib import metadata, util
@@ -17,7 +17,7 @@ from vgd_kernel.features.tables.formats.options import Options, Reading
 from vgd_kernel.features.tables.plan.files import NotScannedError
 from vgd_kernel.features.tables.plan.query_resources import OutOfMemoryError, Work
 from vgd_kernel.features.tables.settings import DEFAULT_LAZY_ROWS, TableSettings
-from vgd_kernel.features.tables.steps.planning import off_cluster
+from vgd_kernel.features.tables.steps.planning import is_on_s3, off_cluster
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.settings import whole_environment
@@ -28,7 +28,7 @@ from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.security.guard import guard_of
 
 if TYPE_CHECKING:
-    from vgd_kernel.features.tables.steps.planning import Waiting, Write
+    from vgd_kernel.features.tables.steps.planning import Prepare, Waiting, Write
     from vgd_kernel.features.tables.steps.step import TableStep
 
 _WIDE_COLUMNS = 20
@@ -36,6 +36,9 @@ _WIDE_COLUMNS = 20
 
 _MIN_JOINED_ROWS = 50_000
 """A smaller file is read sooner than its steps are planned, even if it joins a query."""
+
+_OBJECT_BYTES_PER_ROW = 100
+"""Objects on S3 count as large by their size, since their rows are unknown before a download."""
 
 _GRACE_S = 0.5
 """A second table that arrives within this time of the last scan or query costs no extra pass."""
@@ -69,12 +72,13 @@ class LazyPlanner:
 
         if options.guard.is_active:
             raise off_cluster("The flow's sandbox cannot be enforced on other workers.")
-        paths = local_files(name, options.guard)
-        if not (format := _format_if_large(paths, options, 1)):
-            raise off_cluster("Only CSV and Parquet files with rows are streamed.")
-        outcome: Any = self._scan(ctx, name, paths, format, options)
+        outcome: Any = ""
+        if is_on_s3(name):
+            outcome = self._scan_objects(ctx, name, options, 1, is_for_cluster=True)
+        elif format := _format_if_large(paths := local_files(name, options.guard), options, 1):
+            outcome = self._scan(ctx, name, paths, format, options)
         if isinstance(outcome, str):
-            raise off_cluster(outcome)
+            raise off_cluster(outcome or "Only CSV and Parquet files with rows are streamed.")
         outcome.frame.needs_cluster = True
         return cast(Reading, outcome)
 
@@ -83,6 +87,13 @@ class LazyPlanner:
     ) -> Reading | str:
         from vgd_kernel.features.tables.formats.sources import local_files
 
+        if is_on_s3(name):
+            min_bytes = _OBJECT_BYTES_PER_ROW * self._settings.table_lazy_rows
+            if options.guard.is_active or not min_bytes:
+                return ""
+            return self._scan_objects(
+                ctx, name, options, min_bytes, is_for_cluster=self.uses_cluster()
+            )
         try:
             paths = local_files(name, options.guard)
             min_rows = self._settings.table_lazy_rows
@@ -142,6 +153,33 @@ class LazyPlanner:
     def _scan(
         self, ctx: Context, name: str, paths: Sequence[Path], format: str, options: Options
     ) -> Reading | str:
+        return self._plan(
+            ctx,
+            lambda sources, work: sources.plan_source(name, paths, format, options, work),
+            lambda: sum(path.stat().st_size for path in paths),
+        )
+
+    def _scan_objects(
+        self, ctx: Context, name: str, options: Options, min_bytes: int, *, is_for_cluster: bool
+    ) -> Reading | str:
+        from vgd_kernel.features.tables.plan.objects import ObjectStore, format_of
+
+        objects = ObjectStore(options).tables_at(name)
+        size_bytes, format = sum(each.size_bytes for each in objects), format_of(objects, options)
+        if not format or size_bytes < min_bytes:
+            return ""
+        return self._plan(
+            ctx,
+            lambda sources, work: sources.plan_objects(
+                name, objects, format, options, work, is_for_cluster=is_for_cluster
+            ),
+            lambda: size_bytes,
+        )
+
+    def _plan(
+        self, ctx: Context, plan: Callable[[Any, Work], Any], size_bytes: Callable[[], int]
+    ) -> Reading | str:
+        """Call ``plan`` with the module `sources`, if there is room to import it."""
         if not _has_polars():
             return 'To stream large files, run pip install "polars>=2.2".'
         work = Work(self._settings)
@@ -151,7 +189,7 @@ class LazyPlanner:
         if _free_address_bytes() < needed_bytes:
             reason = "Streaming needs more address space than ulimit -v allows."
             try:
-                work.need(2 * sum(path.stat().st_size for path in paths))
+                work.need(2 * size_bytes())
             except OutOfMemoryError:
                 raise OutOfMemoryError("the files cannot be streamed", reason) from None
             return reason
@@ -160,9 +198,9 @@ class LazyPlanner:
 
         self._busy.append(run_id := platform(ctx).run_id)
         try:
-            table: Any = sources.plan_source(name, paths, format, options, work)
+            table = plan(sources, work)
         except NotScannedError as reason:
-            if sum(path.stat().st_size for path in paths) > work.room_bytes():
+            if size_bytes() > work.room_bytes():
                 raise OutOfMemoryError("the files cannot be streamed", str(reason)) from None
             return str(reason)
         except MemoryError:
@@ -192,6 +230,18 @@ class LazyPlanner:
 
         link = Link(ctx, node, self._settings)
         return await link.handle(msg, link.write(node, msg, write))
+
+    async def apply(
+        self, ctx: Context, node: Any, msg: Message, prepare: Prepare, in_memory: Write
+    ) -> Message | None:
+        from vgd_kernel.features.tables.plan.chain import Link
+
+        link = Link(ctx, node, self._settings)
+        self._busy.append(run_id := platform(ctx).run_id)
+        try:
+            return await link.handle(msg, link.apply(msg, prepare, in_memory))
+        finally:
+            self._busy.remove(run_id)
 
     async def hold(self, ctx: Context, step: TableStep, msg: Message, waiting: Waiting) -> None:
         from vgd_kernel.features.tables.plan.chain import Link

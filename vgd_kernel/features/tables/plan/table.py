@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pandas as pd
 import polars as pl
@@ -63,6 +63,9 @@ from vgd_kernel.features.tables.steps.table import Matches, dropped_text
 from vgd_kernel.model.errors import ExpressionError, FlowError
 from vgd_kernel.model.message import clone_value
 from vgd_kernel.toolkit.values.deferred import Deferred
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.tables.plan.cluster.batches import Source
 
 View = Callable[[pl.LazyFrame], pl.LazyFrame]
 
@@ -201,15 +204,19 @@ class LazyTable(Deferred):
         return False
 
     @contextlib.contextmanager
-    def spooled(self, work: Work, view: View | None = None) -> Iterator[Spooled | None]:
-        """Run the query, or a view of it; yield None if pandas has to compute the table."""
-        if any(each.refusal for each in self.walk()) or self._files_have_changed():
+    def attempt[T](
+        self, work: Work, execute: Callable[[Path], tuple[T, Verdict]]
+    ) -> Iterator[T | None]:
+        """Run the query in a scratch folder; yield None if pandas has to compute the table."""
+        is_refused = any(each.refusal for each in self.walk())
+        lacks_cluster = self._needs_workers and work.connect is None  # as in the data panel
+        if is_refused or lacks_cluster or self._files_have_changed():
             yield None
             return
         with scratch_folder() as scratch:
             result, verdict = None, Verdict()
             try:
-                result, verdict = self._execute(view, scratch, work)
+                result, verdict = execute(scratch)
             except StepFailed as failure:
                 if not self._files_have_changed():
                     table = next(each for each in self.steps() if each.step is failure.step)
@@ -228,8 +235,16 @@ class LazyTable(Deferred):
                     each.outcome = each.outcome or _outcome_of(each.step, verdict)
             yield result
 
-    def _execute(self, view: View | None, scratch: Path, work: Work) -> tuple[Spooled, Verdict]:
-        query = _with_stored_tables(self._distributed(scratch, work), scratch)
+    def spooled(
+        self, work: Work, view: View | None = None, narrowing: View | None = None
+    ) -> contextlib.AbstractContextManager[Spooled | None]:
+        """`attempt` the query, or a view of it, which needs only a ``narrowing`` of each part."""
+        return self.attempt(work, partial(self._execute, view, narrowing, work))
+
+    def _execute(
+        self, view: View | None, narrowing: View | None, work: Work, scratch: Path
+    ) -> tuple[Spooled, Verdict]:
+        query = _with_stored_tables(self._distributed(scratch, work, narrowing), scratch)
         query, keys = without_group_order(query) if view is None else (query, ())
         outputs, paths = list[pl.LazyFrame](), list[Path]()
 
@@ -244,38 +259,60 @@ class LazyTable(Deferred):
             return [*(_load(path, work) for path in results), pl.DataFrame()][: len(frames)]
 
         _, verdict = lowering.execute(query, output, run)
+        return Spooled(paths[0], verdict.dtypes, keys, self.origins), verdict
+
+    @property
+    def origins(self) -> list[pd.DataFrame]:
+        """Empty tables that have the sources' notes on string types."""
         inputs = (each for table in self.walk() for each in table.inputs or [table.first_rows])
-        origins = [query.sample, *(each for each in inputs if isinstance(each, pd.DataFrame))]
-        return Spooled(paths[0], verdict.dtypes, keys, origins), verdict
+        frames = [self.query.sample, *(each for each in inputs if isinstance(each, pd.DataFrame))]
+        origins = [pd.DataFrame() for _ in frames]
+        for origin, frame in zip(origins, frames, strict=True):
+            origin.attrs = frame.attrs
+        return origins
 
-    def _distributed(self, scratch: Path, work: Work) -> Query:
-        """Return the query, after the cluster has computed its share if it is to be used."""
-        if work.connect is None or not self.inputs:
-            return self.query
-        from vgd_kernel.features.tables.plan.cluster.distribution import distribute, why_local
+    @property
+    def asks_for_cluster(self) -> bool:
+        """Whether a reader or the settings want the query on the cluster."""
+        return self.settings.table_cluster or any(each.needs_cluster for each in self.sources())
 
+    @property
+    def _needs_workers(self) -> bool:
+        return any(part.needs_workers for part in self.query.walk())
+
+    def connect(self, work: Work) -> Any:
+        """Return a Dask client, or else the reason why the query stays here; note it at the steps.
+
+        The table `asks_for_cluster`.
+        """
+        from vgd_kernel.features.tables.plan.cluster.distribution import why_local
+
+        assert work.connect is not None, "a node runs the query"
         sources = self.sources()
-        is_required = any(each.needs_cluster for each in sources)
-        if not (is_required or work.settings.table_cluster):
-            return self.query
         if any(each.is_sandboxed for each in sources):
-            for each in self.steps():
-                each.why_local = "The flow's sandbox cannot be enforced on other workers."
-            return self.query
-        if isinstance(client := work.connect(is_required), str):
-            for each in self.steps():
-                each.why_local = client
-            return self.query
+            client = "The flow's sandbox cannot be enforced on other workers."
+        else:
+            client = work.connect(any(each.needs_cluster for each in sources))
         for each in self.steps():
-            each.why_local = why_local(each.query, each.step)
-        scans = {
-            each.query: [
-                (x, y.with_columns(**_nan_marks(y, self.query)))
-                for x, y in zip(each.files, each.scan.parts, strict=True)
-            ]
-            for each in sources
-        }
-        return distribute(self.query, scans, client, scratch, work)
+            each.why_local = client if isinstance(client, str) else why_local(each.query, each.step)
+        return client
+
+    def worker_sources(self) -> dict[Query, Source]:
+        return {each.query: each.on_workers(self.query) for each in self.sources()}
+
+    def _distributed(self, scratch: Path, work: Work, narrowing: View | None) -> Query:
+        """Return the query, after the cluster has computed its share if it is to be used."""
+        is_asked = self.inputs and self.asks_for_cluster
+        if work.connect is None or not (is_asked or self._needs_workers):
+            return self.query
+        from vgd_kernel.features.tables.plan.cluster.distribution import distribute
+
+        if not isinstance(client := self.connect(work), str):
+            sources = self.worker_sources()
+            return distribute(self.query, sources, client, scratch, work, narrowing=narrowing)
+        if self._needs_workers:
+            raise NotLowered(client)
+        return self.query
 
     def _queried(self, work: Work, view: View | None = None) -> pd.DataFrame | None:
         with self.spooled(work, view) as result:
@@ -307,7 +344,7 @@ class LazyTable(Deferred):
         """Run the steps for their warnings and errors, and return the number of rows."""
         if self._rows is not None:
             return self._rows
-        with self.spooled(work, lambda frame: frame.select(pl.len())) as result:
+        with self.spooled(work, lambda x: x.select(pl.len()), lambda x: x.select(LABEL)) as result:
             self._rows = (
                 int(pl.read_ipc(result.path).item()) if result else len(self.evaluate(work))
             )
@@ -383,6 +420,17 @@ class SourceTable(LazyTable):
     def is_sandboxed(self) -> bool:
         """Whether a policy limits what its node may read."""
         return self._options.guard.is_active
+
+    def on_workers(self, result: Query) -> Source:
+        """Return its files as the workers read them for a query."""
+        from vgd_kernel.features.tables.plan.cluster.batches import Source
+
+        marks, sample = nan_marks(self.scan.parts[0], result), self.scan.reading.frame
+        scans = [part.with_columns(**marks) for part in self.scan.parts]
+        sizes = sample.memory_usage(index=False, deep=True) / max(1, len(sample))
+        column_bytes = {str(name): float(size) for name, size in sizes.items()}
+        files = list(zip(self.files, scans, strict=True))
+        return Source(files, self.scan.part_rows, column_bytes)
 
     def has_file(self, path: Path) -> bool:
         target = path.expanduser().resolve()
@@ -487,8 +535,11 @@ class StepTable(LazyTable):
             else _query_of(with_time_keys(step, first, each), keeps_labels=is_filter and not at)
             for at, each in enumerate(inputs)
         ]
-        super().__init__(lowering.lower(self.step, queries), settings, inputs)
+        super().__init__(self._lowered(queries), settings, inputs)
         self._is_row_wise = all(each.reach == "row" for each in self.query.walk(set(queries)))
+
+    def _lowered(self, inputs: Sequence[Query]) -> Query:
+        return lowering.lower(self.step, inputs)
 
     @property
     def key(self) -> tuple[Any, ...]:
@@ -549,12 +600,13 @@ class StepTable(LazyTable):
         return result.frame
 
 
-def _nan_marks(frame: pl.LazyFrame, result: Query) -> dict[str, pl.Expr]:
+def nan_marks(frame: pl.LazyFrame, result: Query) -> dict[str, pl.Expr]:
     """Mark the NaNs in those columns of a source that reach a result, as the reader does."""
     floats = (name for name, kind in frame.collect_schema().items() if kind.is_float())
     renamed = [x.column for part in result.walk() for x in getattr(part.step, "renames", ())]
     ruled = (part for part in result.walk() if getattr(part.step, "name_rules", ()))
     renamed += [name for part in ruled for each in part.arguments for name in each.sample]
+    renamed += [name for part in result.walk() if part.function for name in part.inputs[0].sample]
     shown = [*result.sample, *renamed]  # a join may have added a suffix
     return {x: pl.col(x).fill_nan(STORED_NAN) for x in floats if any(x in each for each in shown)}
 
@@ -565,7 +617,7 @@ def _with_stored_tables(query: Query, scratch: Path) -> Query:
 
     def changes(part: Query) -> dict[str, Any]:
         if not (part.is_in_memory or part.inputs):
-            return {"conversions": {**_nan_marks(part.operation(), query), **part.conversions}}
+            return {"conversions": {**nan_marks(part.operation(), query), **part.conversions}}
         if not part.is_in_memory:
             return {}
         used, path = needed[part], scratch / f"{id(part)}.arrow"

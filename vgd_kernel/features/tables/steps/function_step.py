@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.tables.empty_lists import as_partial, is_named, lacks_columns, note_origin
@@ -22,22 +22,38 @@ from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.runtime.reuse import keeps_results
 from vgd_kernel.toolkit.security.confinement import SandboxError
 from vgd_kernel.toolkit.values.deep_copies import private_copy, sealed_copy
+from vgd_kernel.toolkit.values.deferred import is_deferred
 
 if TYPE_CHECKING:
     import pandas as pd
+
+    from vgd_kernel.features.tables.steps.planning import Write
 
 
 class FunctionSteps:
     """Implements `vgd_kernel.toolkit.python.table_functions.TableFunctions`."""
 
-    def handler(self, ctx: Context, call: TableCall) -> Receive:
-        """Return a handler that works on one table at a time, as the other steps do."""
+    def handler(
+        self,
+        ctx: Context,
+        call: TableCall,
+        on_cluster: Callable[[Message, Write], Awaitable[Message | None]] | None = None,
+    ) -> Receive:
+        """Return a handler that works on one table at a time, as the other steps do.
+
+        ``on_cluster`` gets a message with a deferred table, and the handler for one in memory.
+        """
         import_in_background("pandas")
 
-        async def work(msg: Message) -> Message:
+        async def in_memory(msg: Message) -> Message:
+            return await run_function(ctx, call, msg, [msg], {})
+
+        async def work(msg: Message) -> Message | None:
             msg.pop(SENDER, None)  # only a pipe with several inputs needs the sender
             warn_of_http_error(ctx, msg)
-            return await run_function(ctx, call, msg, [msg], {})
+            if on_cluster and is_deferred(msg.get("payload")):
+                return await on_cluster(msg, in_memory)
+            return await in_memory(msg)
 
         return ctx.parallel(work, at_once=1)
 
@@ -90,7 +106,7 @@ async def apply_function(
         if not untyped or isinstance(error, SandboxError | ExpressionError):
             raise
         return as_partial(untyped[0])  # its columns have no types, which `.dt` and `.str` need
-    table = await asyncio.to_thread(_with_declared_types, result, notes)
+    table = await asyncio.to_thread(with_declared_types, result, notes)
     note_origin(table, untyped)
     return table
 
@@ -101,7 +117,7 @@ def _private_table(msg: Message) -> pd.DataFrame:
     return table
 
 
-def _with_declared_types(result: Any, notes: Sequence[dict[Any, Any]]) -> pd.DataFrame:
+def with_declared_types(result: Any, notes: Sequence[dict[Any, Any]]) -> pd.DataFrame:
     """Restore the inputs' notes on column types, which operations such as ``merge`` drop."""
     from vgd_kernel.features.tables.pandas_helpers import arrow_columns  # imports pandas
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Sequence
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from vgd_kernel.features.tables.formats.options import TableError
-from vgd_kernel.features.tables.steps.handover import hand_over
+from vgd_kernel.features.tables.steps.handover import hand_over, unseal_payload
 from vgd_kernel.model import Context, Message, Node
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.toolkit.runtime.items import item_of
@@ -20,8 +20,27 @@ if TYPE_CHECKING:
 
 Write = Callable[[Message], Awaitable[Message]]
 
-_NOT_LOCAL = "Only files that every worker has at the same path are streamed."
-_NO_QUERY = "The next step needs the whole table, or there is none."
+_NOT_LOCAL = "Only files on S3, and those that every worker has at the same path, are streamed."
+_NO_QUERY = (
+    "The next step needs the whole table, or there is none. A pipe does not need it if it has "
+    "per_part=True."
+)
+
+
+class PartFunction(NamedTuple):
+    """A function of a DataFrame whose results for the parts of a table make up that for the whole.
+
+    Attributes:
+        local: Runs it in this process, and blocks.
+        packed: The same function for a worker, pickled.
+    """
+
+    local: Callable[[Any], Any]
+    packed: bytes
+
+
+Prepare = Callable[[], Awaitable[PartFunction | str]]
+"""Returns a node's function for the cluster, or why it cannot run there."""
 
 
 class Waiting(Protocol):
@@ -63,6 +82,11 @@ class Planner(Protocol):
     async def write(self, ctx: Context, node: Node, msg: Message, write: Write) -> Message | None:
         """Stream a deferred table to a file, or else compute it and call ``write``."""
 
+    async def apply(
+        self, ctx: Context, node: Node, msg: Message, prepare: Prepare, in_memory: Write
+    ) -> Message | None:
+        """Apply a function to a deferred table on the cluster, or else call ``in_memory``."""
+
     async def hold(self, ctx: Context, step: TableStep, msg: Message, waiting: Waiting) -> None:
         """If a deferred table keeps waiting, copy its files and run its steps; drop it on error."""
 
@@ -76,6 +100,10 @@ def planner_of(ctx: Context) -> Planner | None:
         return ctx.service(Planner)  # type: ignore[type-abstract]  # by protocol
     except PlatformError:
         return None
+
+
+def is_on_s3(name: str) -> bool:
+    return name.lower().startswith(("s3://", "s3a://"))
 
 
 def off_cluster(reason: str) -> TableError:
@@ -101,9 +129,16 @@ async def scan_or_read(
         TableError: They are to be streamed ``on_cluster``, and cannot be.
     """
     planner, context = planner_of(ctx), platform(ctx)
-    is_local = name and "://" not in name
-    if planner is None or not (is_local and context.may_defer and any(context.wire_counts)):
-        reason = _NO_QUERY if is_local else _NOT_LOCAL
+    has_files = name and ("://" not in name or is_on_s3(name))
+
+    def may_defer() -> bool:
+        if context.may_defer:
+            return True
+        is_for_cluster = on_cluster or (planner is not None and planner.uses_cluster())
+        return is_for_cluster and context.may_defer_to_cluster
+
+    if planner is None or not (has_files and may_defer() and any(context.wire_counts)):
+        reason = _NO_QUERY if has_files else _NOT_LOCAL
         if on_cluster:
             raise off_cluster(reason)
         if planner is not None and "://" in name and planner.uses_cluster():
@@ -119,7 +154,7 @@ async def scan_or_read(
         try:
             reading = read()
         except TableError:
-            if outcome:  # these files cannot be scanned either
+            if outcome or "://" in name:  # these files cannot be scanned either
                 raise
             retry = planner.scan(ctx, name, options, has_failed=True)
             if isinstance(retry, str):
@@ -130,7 +165,7 @@ async def scan_or_read(
         return reading
 
     reading = await asyncio.to_thread(scan)
-    if is_deferred(reading.frame) and not context.may_defer:  # the flow was edited meanwhile
+    if is_deferred(reading.frame) and not may_defer():  # the flow was edited meanwhile
         return await asyncio.to_thread(read)
     return reading
 
@@ -150,6 +185,17 @@ def streaming(
         return await hand_over(ctx, msg, [table], write(msg))
 
     return work
+
+
+async def apply_to_parts(
+    ctx: Context, node: Node, msg: Message, prepare: Prepare, in_memory: Write
+) -> Message | None:
+    """Handle the deferred table of a node that ``works_on_parts``; see `Planner.apply`."""
+    planner = planner_of(ctx)
+    assert planner is not None, "only a planner defers tables"
+    if result := await planner.apply(ctx, node, msg, prepare, in_memory):
+        await unseal_payload(ctx, result)
+    return result
 
 
 def hold(ctx: Context, step: TableStep, msg: Message, waiting: Waiting) -> None:

@@ -4,31 +4,27 @@ Partitions are always in the table's row order. An operation that needs equal ke
 rows by their hash, and its result goes back to where the rows came from.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import accumulate
 
 import polars as pl
-from dask.task_spec import Task
 
-from vgd_kernel.features.tables.plan.cluster import tasks
+from vgd_kernel.features.tables.plan.cluster.batches import Batch
 from vgd_kernel.features.tables.plan.cluster.graph import Graph, Partition, remote
-from vgd_kernel.features.tables.plan.files import File
 from vgd_kernel.features.tables.plan.lowering.query import (
     HIDDEN,
     LABEL,
+    Check,
     Query,
     Transform,
     needed_columns,
 )
 
 PARTITION_ROWS = 2_000_000
-_MAX_BUCKETS = 32
-_MAX_MERGES = 8
-_ORIGIN, _POSITION = f"{HIDDEN}origin", f"{HIDDEN}position"
+_MAX_BUCKETS = 64
+"""A shuffle takes a task for each bucket of each partition."""
 
-Sources = Mapping[Query, Sequence[tuple[File, pl.LazyFrame]]]
-"""The scans of the files of each source; other sources are in memory."""
+_ORIGIN, _POSITION = f"{HIDDEN}origin", f"{HIDDEN}position"
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,15 +36,37 @@ class _Stage:
 
 
 class Partitioner:
-    """Adds the tasks of a query's operations to a graph."""
+    """Adds the tasks of a query's operations to a graph.
 
-    def __init__(self, query: Query, sources: Sources, graph: Graph) -> None:
-        self._needed, self._sources, self._graph = needed_columns(query), sources, graph
+    Attributes:
+        measures: For each check that is no guard, its queries on the partitions so far.
+    """
+
+    def __init__(
+        self,
+        query: Query,
+        batches: Mapping[Query, Sequence[Batch]],
+        graph: Graph,
+        labeled: Collection[Query],
+    ) -> None:
+        """Take the files of each source that is not in memory, and the results that need labels.
+
+        All other rows have the label 0, since counting them would end a task.
+        """
+        self._needed, self._batches, self._graph = needed_columns(query), batches, graph
         self._stages: dict[Query, _Stage] = {}
+        self.measures: dict[Check, list[Partition]] = {}
+        parts = list(query.walk())
+        self._labeled = {*labeled, *(part.inputs[0] for part in parts if part.function)}
+        for part in reversed(parts):
+            if part in self._labeled and not part.renumbers:
+                self._labeled.add(part.inputs[0])
+        guarded = (part for part in parts if any(check.is_guard for check in part.checks))
+        self._read_twice = {each for part in guarded for each in part.walk()}
 
     def result(self, query: Query) -> list[Partition]:
-        """Return the partitions of an operation's result, with labels and the needed columns."""
-        return self._pruned(query, self._stage(query).partitions)
+        """Return the partitions of an operation's result, with the needed columns."""
+        return list(self._stage(query).partitions)
 
     def view(self, query: Query, transform: Transform) -> list[Partition]:
         """Apply a check's transform to each partition."""
@@ -72,24 +90,23 @@ class Partitioner:
         return self._stages[query]
 
     def _read(self, query: Query) -> _Stage:
-        if query not in self._sources:
+        if query not in self._batches:
             frame = query.build(has_labels=True).cast({LABEL: pl.Int64})
             frame = (
                 frame.drop(self._unused(query)).collect().lazy()
             )  # a plan has all of its columns
             return _Stage([self._graph.stored(remote(lambda: frame)())])
-        schema = query.build().collect_schema()
-        files = [_scan(file, frame.cast(schema)) for file, frame in self._sources[query]]
-        sizes = self._graph.values([self._graph.add(tasks.count_rows, each) for each in files])
-        cut, label = remote(pl.LazyFrame.slice), remote(_labeled)
-        partitions = [
-            label(
-                cut(file, start, PARTITION_ROWS) if size > PARTITION_ROWS else file, before, start
-            )
-            for file, size, before in zip(files, sizes, accumulate([0, *sizes]), strict=False)
-            for start in range(0, max(1, size), PARTITION_ROWS)
-        ]
-        return _Stage(partitions)
+        batches = self._batches[query]
+        if query in self._labeled:
+            partitions = [_label(each.partition, each.rows_before) for each in batches]
+        else:
+            partitions = [_without_labels(each.partition) for each in batches]
+        partitions = self._pruned(query, partitions)
+        return _Stage(self._once(query, partitions) if batches[0].is_download else partitions)
+
+    def _once(self, query: Query, partitions: list[Partition]) -> list[Partition]:
+        """Keep costly partitions for the pass that follows the guards of a join."""
+        return [*map(self._graph.stored, partitions)] if query in self._read_twice else partitions
 
     def _operate(self, query: Query) -> _Stage:
         inputs = [self.result(each) for each in query.inputs]
@@ -100,30 +117,41 @@ class Partitioner:
         views = self._align(query, inputs)
         is_shuffled = views is None
         views = views or self._by_keys(query, inputs)
-        operation = remote(query.operation)
-        outputs = [operation(*each) for each in views]
+        if query.function:  # it may hold a model, so all tasks share one copy
+            function = self._graph.add(bytes, query.function.packed)
+            outputs = [*map(remote(query.function.apply), inputs[0], [function] * len(views))]
+        else:
+            operation = remote(query.operation)
+            outputs = [operation(*each) for each in views]
+        views = [(output, *each) for output, each in zip(outputs, views, strict=True)]
+        for check in (each for each in query.checks if not each.is_guard):
+            measure = remote(check.measure)
+            self.measures[check] = [measure(*each) for each in views]
+            for output, own in zip(outputs, self.measures[check], strict=True):
+                output.measures.append(own)
         partitions = self._pruned(query, outputs)
+        if query.function:
+            partitions = self._once(query, partitions)
         if is_shuffled and query.passes:
             back = self._graph.shuffled(partitions, pl.col(_ORIGIN), len(inputs[0]))
             partitions = list(map(remote(_in_order), back))
-        return _Stage(
-            self._renumbered(partitions) if query.renumbers else partitions,
-            [(output, *each) for output, each in zip(outputs, views, strict=True)],
-        )
+        return _Stage(self._renumbered(query, partitions), views)
 
     def _gathered(self, partitions: Sequence[Partition]) -> list[Partition]:
-        """Compute partitions, and merge them if filters and joins have left few enough rows."""
+        """Compute partitions, and merge them if their rows fit in one."""
         stored = [self._graph.stored(each) for each in partitions]
-        sizes = self._graph.values([self._graph.add(tasks.count_rows, each) for each in stored])
-        is_small = sum(sizes) <= PARTITION_ROWS
-        return [remote(lambda *tables: pl.concat(tables))(*stored)] if is_small else stored
+        reports = self._graph.persist(stored)
+        has_few_rows = sum(each.rows for each in reports) <= PARTITION_ROWS
+        if has_few_rows and sum(x.size_bytes for x in reports) <= self._graph.partition_bytes:
+            return [remote(lambda *tables: pl.concat(tables))(*stored)]
+        return stored
 
     def _align(
         self, query: Query, inputs: list[list[Partition]]
     ) -> list[Sequence[Partition]] | None:
         """Return the inputs of each output partition, if no rows have to be moved."""
         if query.reach == "append":
-            empty = [remote(pl.LazyFrame.clear)(each[0]) for each in inputs]
+            empty = [self._graph.stored(remote(pl.LazyFrame.clear)(each[0])) for each in inputs]
             return [
                 [*empty[:at], partition, *empty[at + 1 :]]
                 for at, partitions in enumerate(inputs)
@@ -152,26 +180,36 @@ class Partitioner:
     ) -> _Stage:
         """Aggregate each partition where it is, so that only its groups are moved."""
         (keys,) = query.keys
-        count = min(_MAX_MERGES, len(rows)) if keys else 1
-        groups = self._graph.shuffled(list(map(remote(first), rows)), _bucket(keys, count), count)
-        return _Stage(list(map(remote(_labeled), map(remote(then), groups))))
+        groups = list(map(remote(first), rows))
+        if len(groups) > 1 and len(groups := self._gathered(groups)) > 1:
+            count = min(_MAX_BUCKETS, len(groups)) if keys else 1
+            groups = self._graph.shuffled(groups, _bucket(keys, count), count)
+        return _Stage(self._renumbered(query, list(map(remote(then), groups))))
 
-    def _renumbered(self, partitions: Sequence[Partition]) -> list[Partition]:
+    def _renumbered(self, query: Query, partitions: list[Partition]) -> list[Partition]:
+        if not query.renumbers:
+            return partitions
+        if query not in self._labeled:
+            return list(map(_without_labels, partitions))
+        if len(partitions) == 1:
+            return [_label(partitions[0], 0)]
         stored = [self._graph.stored(each) for each in partitions]
-        sizes = [self._graph.add(tasks.count_rows, each) for each in stored]
-        label = remote(_labeled)
-        return [label(each, *sizes[:at]) for at, each in enumerate(stored)]
+        counts = self._graph.row_counts(stored)
+        label = remote(lambda table, rows, at: _labeled(table, sum(rows[:at])))
+        return [label(each, counts, at) for at, each in enumerate(stored)]
 
 
-def _scan(file: File, frame: pl.LazyFrame) -> Partition:
-    modified_ns, _, size, *_ = file.stamp
-    check = Task(None, tasks.check_file, str(file.path), size, modified_ns)
-    return remote(lambda _: frame)(check)
-
-
-def _labeled(table: pl.LazyFrame, *rows_before: int) -> pl.LazyFrame:
+def _labeled(table: pl.LazyFrame, rows_before: int) -> pl.LazyFrame:
     numbered = table.drop(LABEL, strict=False).with_row_index(LABEL)
-    return numbered.with_columns(pl.col(LABEL).cast(pl.Int64) + sum(rows_before))
+    return numbered.with_columns(pl.col(LABEL).cast(pl.Int64) + rows_before)
+
+
+def _unlabeled(table: pl.LazyFrame) -> pl.LazyFrame:
+    """Give all rows one label, so that they remain even if no other column is needed."""
+    return table.with_columns(pl.lit(0, pl.Int64).alias(LABEL))
+
+
+_label, _without_labels = remote(_labeled), remote(_unlabeled)
 
 
 def _with_origin(table: pl.LazyFrame, number: int) -> pl.LazyFrame:

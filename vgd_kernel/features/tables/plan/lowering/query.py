@@ -34,9 +34,11 @@ class NotLowered(Exception):  # noqa: N818 - it is no failure
 
     Attributes:
         step: The step, once it is known.
+        function_id: Set instead by a worker, on which a `PartCall` has failed.
     """
 
     step: TableStep | None = None
+    function_id = ""
 
 
 class StepFailed(NotLowered):
@@ -129,6 +131,20 @@ class Probes:
     wide: pd.DataFrame
 
 
+@dataclass(frozen=True, slots=True)
+class PartCall:
+    """A Python function that the workers apply to each partition.
+
+    Attributes:
+        packed: The pickled function.
+        apply: Takes a partition and ``packed``.
+    """
+
+    id: str
+    packed: bytes
+    apply: Transform
+
+
 @dataclass(frozen=True, eq=False)
 class Query:
     """One operation and its inputs. In its float columns, NaN and null both mean empty.
@@ -156,6 +172,8 @@ class Query:
         labels: On such a source, its index, unless that is the default one.
         conversions: On a source, columns that are replaced after its rows get their labels.
             Before that, they would keep filters from skipping files.
+        function: Takes the place of the operation on the cluster.
+        needs_workers: Only the cluster can compute it; the operation just gives its columns.
         needs_rows: The positions of the inputs without whose rows the output has none.
     """
 
@@ -179,6 +197,8 @@ class Query:
     is_in_memory: bool = False
     labels: pl.Series | None = None
     conversions: Mapping[str, pl.Expr] = field(default_factory=dict)
+    function: PartCall | None = None
+    needs_workers: bool = False
     needs_rows: Sequence[int] = (0,)
     _built: dict[bool, Sequence[pl.LazyFrame]] = field(default_factory=dict, init=False, repr=False)
 

@@ -160,6 +160,12 @@ def judge(
     return evidence
 
 
+def verdict_of(query: Query) -> Verdict:
+    """Return the outcome of a query all of whose checks have run on the cluster."""
+    checks = (check for part in query.walk() for check in part.checks)
+    return _replay_on_probes(query, {check: check.finding for check in checks if check.finding})
+
+
 def _replay_on_probes(query: Query, findings: dict[Check, Evidence]) -> Verdict:
     """Replay the steps on probes, now that it is known where empty cells arise."""
     verdict = Verdict()
