@@ -31,6 +31,7 @@ import tables.command
 import tables.everyday
 import tables.loops
 import tables.notebook
+import tables.on_dask
 import tables.tracing
 import tables.watching
 import tables.workbook
@@ -44,7 +45,9 @@ TARGETS = "Workers, devices and the mesh"
 WATCHING = "Watching pandas"
 EVERYDAY = "Everyday jobs with tables"
 LOOPS = "Loops"
+ON_DASK = "Tables on Dask"
 OWN_RUNS = {
+    "dask": ON_DASK,
     "everyday": EVERYDAY,
     "loops": LOOPS,
     "targets": TARGETS,
@@ -60,6 +63,7 @@ SECTIONS: dict[str, dict[str, Measure]] = {
     ),
     EVERYDAY: tables.everyday.PARTS,
     LOOPS: tables.loops.PARTS,
+    ON_DASK: tables.on_dask.PARTS,
     WATCHING: tables.watching.PARTS,
     "Databases": sql.command.PARTS,
     "Language models": ai.command.PARTS | assistant.command.PARTS,
