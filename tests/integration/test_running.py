@@ -86,6 +86,14 @@ vgd.result("sum", n + 1)"""
     )
 
 
+async def test_a_kernel_compiles_the_iri_grammar_only_when_it_is_used(tmp_path: Path) -> None:
+    work = """import importlib.util, sys
+assert importlib.util.find_spec("rfc3987_syntax")
+import nbformat  # as plotly does to show a figure
+assert not {"lark", "rfc3987_syntax"} & sys.modules.keys()"""
+    await run(write(tmp_path / "chart.ipynb", "n = 1", work))
+
+
 @pytest.mark.exhaustive
 async def test_an_expected_error_is_kept_with_the_widgets_and_another_one_is_named(
     tmp_path: Path,

@@ -468,7 +468,9 @@ def lazy_iri_grammar() -> AbstractContextManager[Any]:
     """
     stub = _LazyIriGrammar(_IRI_GRAMMAR)
     is_imported = "jsonschema" in sys.modules or _IRI_GRAMMAR in sys.modules
-    if not is_imported and find_spec(_IRI_GRAMMAR) and not find_spec("rfc3987"):  # it is preferred
+    spec = None if is_imported else find_spec(_IRI_GRAMMAR)
+    if spec and not find_spec("rfc3987"):  # it is preferred
+        stub.__spec__ = spec  # which `find_spec` returns from now on
         sys.modules.setdefault(_IRI_GRAMMAR, stub)
     return closing(stub)
 
@@ -476,6 +478,23 @@ def lazy_iri_grammar() -> AbstractContextManager[Any]:
 def defer_iri_grammar() -> None:
     """Apply `lazy_iri_grammar` in a process of ours, in which a library will import jsonschema."""
     process.apply(lazy_iri_grammar)
+
+
+def iri_grammar_source() -> str:
+    """Return code that applies `lazy_iri_grammar` in a kernel that may lack this package."""
+    from inspect import getsource
+
+    return f"""from __future__ import annotations
+import importlib, sys
+from contextlib import closing
+from functools import partial
+from importlib.util import find_spec
+from types import ModuleType
+_IRI_GRAMMAR = {_IRI_GRAMMAR!r}
+{getsource(_LazyIriGrammar)}
+{getsource(lazy_iri_grammar)}
+lazy_iri_grammar()
+"""
 
 
 @contextmanager

@@ -34,6 +34,7 @@ from vgd_kernel.features.jobs.running.results import RESULT_TYPE
 from vgd_kernel.services.confinement.meter import Meter
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.system.host import HAS_UNIX_SOCKETS
+from vgd_kernel.system.patches import iri_grammar_source
 from vgd_kernel.toolkit.security.confinement import Policy, SandboxError
 from vgd_kernel.toolkit.security.redaction import conceal
 
@@ -217,6 +218,7 @@ class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has
         if is_ipython := kernel.get("implementation") in ("ipython", "vgd"):
             self._execute_hidden(KERNEL_GUARD, limit=MAX_PRINTED, has_secrets=bool(self._secrets))
             self._execute_hidden(EXIT_GUARD + (_WATCH_FILES if self._task.get("is_step") else ""))
+            self._execute_hidden(iri_grammar_source())  # plotly imports it to show a figure
             if "sandbox" in self._task:
                 self._execute_hidden(_SEND_DATASETS)
         if self._task.get("record_pandas"):
