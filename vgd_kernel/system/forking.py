@@ -23,24 +23,29 @@ def is_fork_safe() -> bool:
     return sys.platform == "linux" and threading.active_count() == 1 and has_streams
 
 
-class ForkedProcess:
-    """A forked child with piped input and output. Its members work as in `subprocess.Popen`."""
+class ForkedChild:
+    """A forked process. Its members work as in `subprocess.Popen`."""
 
-    def __init__(self, pid: int, stdin: IO[bytes], stdout: IO[bytes]) -> None:
+    stdin: IO[bytes] | None = None
+    stdout: IO[bytes] | None = None
+    stderr: IO[bytes] | None = None
+
+    def __init__(self, pid: int) -> None:
         self.pid = pid
-        self.stdin = stdin
-        self.stdout = stdout
         self.returncode: int | None = None
         self._exited = threading.Event()
         # Several threads may wait, but only one can collect the exit code.
         threading.Thread(target=self._reap, name=f"vgd-wait-{pid}", daemon=True).start()
 
     def _reap(self) -> None:
+        self.returncode = self._wait_for_exit()
+        self._exited.set()
+
+    def _wait_for_exit(self) -> int:
         status = 0
         with suppress(ChildProcessError):  # the system discards the code if SIGCHLD is ignored
             _, status = os.waitpid(self.pid, 0)
-        self.returncode = os.waitstatus_to_exitcode(status)
-        self._exited.set()
+        return os.waitstatus_to_exitcode(status)
 
     def poll(self) -> int | None:
         return self.returncode
@@ -51,10 +56,25 @@ class ForkedProcess:
             raise TimeoutExpired(f"process {self.pid}", timeout or 0)
         return self.returncode
 
-    def kill(self) -> None:
+    def send_signal(self, number: int) -> None:
         if self.returncode is None:
             with suppress(ProcessLookupError):
-                os.kill(self.pid, KILL)
+                os.kill(self.pid, number)
+
+    def kill(self) -> None:
+        self.send_signal(KILL)
+
+
+class ForkedProcess(ForkedChild):
+    """A forked child with piped input and output."""
+
+    stdin: IO[bytes]
+    stdout: IO[bytes]
+
+    def __init__(self, pid: int, stdin: IO[bytes], stdout: IO[bytes]) -> None:
+        super().__init__(pid)
+        self.stdin = stdin
+        self.stdout = stdout
 
     def __enter__(self) -> Self:
         return self
@@ -79,7 +99,7 @@ def fork_module(name: str, *, cwd: str, stderr: IO[bytes]) -> ForkedProcess:
     pid = posix.fork()
     if pid == 0:
         posix.setsid()
-        _replace_streams(child_input, child_output, stderr.fileno())
+        replace_streams(child_input, child_output, stderr.fileno())
         for descriptor in (child_input, child_output, stdin, stdout):
             os.close(descriptor)
         _run_module(name, cwd)
@@ -88,7 +108,8 @@ def fork_module(name: str, *, cwd: str, stderr: IO[bytes]) -> ForkedProcess:
     return ForkedProcess(pid, os.fdopen(stdin, "wb"), os.fdopen(stdout, "rb"))
 
 
-def _replace_streams(stdin: int, stdout: int, stderr: int) -> None:
+def replace_streams(stdin: int, stdout: int, stderr: int) -> None:
+    """Make copies of three descriptors the standard streams of this process."""
     os.dup2(stdin, 0)
     os.dup2(stdout, 1)
     os.dup2(stderr, 2)
@@ -104,6 +125,7 @@ def _replace_streams(stdin: int, stdout: int, stderr: int) -> None:
         newline="\n",
         closefd=False,
     )
+    vars(sys).update(__stdin__=sys.stdin, __stdout__=sys.stdout, __stderr__=sys.stderr)
 
 
 def _run_module(name: str, cwd: str) -> NoReturn:

@@ -33,6 +33,9 @@ HAS_PROCFS = CAN_FORK and hasattr(os, "O_PATH")
 HAS_KERNEL_SANDBOX = CAN_FORK and sys.platform == "linux"
 """Whether the kernel can be asked for Landlock and seccomp."""
 
+CAN_FORK_LIBRARIES = CAN_FORK and sys.platform == "linux"
+"""Whether imported libraries keep working after a fork. The system libraries of macOS do not."""
+
 HAS_ELF_LIBRARIES = sys.platform == "linux"
 """Whether shared libraries have the format and the C++ names of Linux."""
 

@@ -204,7 +204,12 @@ def _relay(pipe: io.BufferedIOBase, end: socket.socket) -> None:
 
 async def start(command: Command, *, limit: int = _CHUNK_BYTES, **options: Any) -> Process:
     """Start a process like `spawn`; ``limit`` is the longest line of its outputs, in bytes."""
-    process = Process(spawn(command, **options))
+    return await attach(spawn(command, **options), limit=limit)
+
+
+async def attach(popen: subprocess.Popen[bytes], *, limit: int = _CHUNK_BYTES) -> Process:
+    """Connect the pipes of a started process to the event loop; see `start`."""
+    process = Process(popen)
     connecting = asyncio.ensure_future(process._connect(limit))
     try:
         await asyncio.shield(connecting)

@@ -9,7 +9,7 @@ import subprocess
 import sys
 import tempfile
 import threading
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -81,45 +81,13 @@ class Fork:
         return code
 
 
-class Zygote:
-    """A handle on a zygote process, which is started or restarted on demand."""
+class ZygoteHandle:
+    """The platform's side of a process that runs `serve_forks`."""
 
-    def __init__(self, view: View, variables: Mapping[str, str]) -> None:
-        self._view = view
-        self._variables = VARIABLES | {n: variables[n] for n in _INHERITED if n in variables}
-        if view.is_trusted:
-            self._variables = dict(variables)
+    def __init__(self) -> None:
         self._lock = threading.RLock()
         self._running: tuple[subprocess.Popen[bytes], socket.socket, str] | None = None
         self._workers: set[int] = set()
-        self._unwrapped = "" if view.bubblewrap else "it is disabled"
-
-    def fork(self, policy: Policy) -> Fork:
-        """Return a new worker.
-
-        Raises:
-            OSError: There can be none.
-        """
-        order = ORDER.pack(FORK, policy.memory_mib << 20, policy.scratch_mib << 20)
-        (channel, child_end), (answers, child_answers) = socket.socketpair(), socket.socketpair()
-        try:
-            with self._lock, child_end, child_answers:
-                descriptors = (child_end.fileno(), child_answers.fileno())
-                try:
-                    pid, number = self._ask(order, descriptors)
-                except ConnectionError:  # it had been idle, or was killed
-                    self._start()
-                    pid, number = self._ask(order, descriptors)
-                if not pid:
-                    raise OSError(number, os.strerror(number))
-                assert self._running is not None, "it has replied"
-                self._workers.add(pid)
-                process, scratch = psutil.Process(pid), f"{self._running[2]}/{number}"
-        except BaseException:
-            channel.close()
-            answers.close()
-            raise
-        return Fork(process, scratch, channel, answers, self._unwrapped, self)
 
     def reap(self, pid: int) -> int | None:
         """Return the exit code of a worker that was killed or has ended."""
@@ -147,6 +115,75 @@ class Zygote:
             self.close()
             raise
 
+    def _fork(self, order: bytes, descriptors: Sequence[int]) -> tuple[int, int]:
+        """Return the process id and the number of a new worker."""
+        pid, number = self._ask(order, descriptors)
+        if not pid:
+            raise OSError(number, os.strerror(number))
+        self._workers.add(pid)
+        return pid, number
+
+    def _spawn(
+        self, prefix: str, command: Callable[[int, str], list[str]], variables: Mapping[str, str]
+    ) -> subprocess.Popen[bytes]:
+        """Start the zygote and wait for it. ``command`` gets its connection and its folder."""
+        folder = str(Path(tempfile.mkdtemp(prefix=prefix)).resolve())
+        control, child_end = socket.socketpair()
+        control.settimeout(ANSWER_S)
+        with tempfile.TemporaryFile() as errors:
+            with child_end:
+                process = spawn(
+                    command(child_end.fileno(), folder),
+                    stdout=DEVNULL,
+                    stderr=errors,
+                    pass_fds=(child_end.fileno(),),
+                    env=variables,
+                )
+            self._running = process, control, folder
+            try:
+                _reply(control)
+            except OSError as error:
+                self.close()
+                errors.seek(0)
+                raise ChildProcessError(last_lines(errors.read()) or str(error)) from None
+        return process
+
+
+class Zygote(ZygoteHandle):
+    """A handle on a sandbox's zygote, which is started or restarted on demand."""
+
+    def __init__(self, view: View, variables: Mapping[str, str]) -> None:
+        super().__init__()
+        self._view = view
+        self._variables = VARIABLES | {n: variables[n] for n in _INHERITED if n in variables}
+        if view.is_trusted:
+            self._variables = dict(variables)
+        self._unwrapped = "" if view.bubblewrap else "it is disabled"
+
+    def fork(self, policy: Policy) -> Fork:
+        """Return a new worker.
+
+        Raises:
+            OSError: There can be none.
+        """
+        order = ORDER.pack(FORK, policy.memory_mib << 20, policy.scratch_mib << 20)
+        (channel, child_end), (answers, child_answers) = socket.socketpair(), socket.socketpair()
+        try:
+            with self._lock, child_end, child_answers:
+                descriptors = (child_end.fileno(), child_answers.fileno())
+                try:
+                    pid, number = self._fork(order, descriptors)
+                except ConnectionError:  # it had been idle, or was killed
+                    self._start()
+                    pid, number = self._fork(order, descriptors)
+                assert self._running is not None, "it has replied"
+                process, scratch = psutil.Process(pid), f"{self._running[2]}/{number}"
+        except BaseException:
+            channel.close()
+            answers.close()
+            raise
+        return Fork(process, scratch, channel, answers, self._unwrapped, self)
+
     def _start(self) -> None:
         program = shutil.which("bwrap")
         if program is None:
@@ -159,32 +196,16 @@ class Zygote:
         return self._launch(None)
 
     def _launch(self, bubblewrap: str | None) -> None:
-        folder = str(Path(tempfile.mkdtemp(prefix="vgd-sandbox-")).resolve())
-        control, child_end = socket.socketpair()
-        control.settimeout(ANSWER_S)
         view = self._view
         paths = view.all_readable(), view.writable
         path = [*import_path(), *filter(None, sys.path if view.is_trusted else ())]
-        arguments = json.dumps(
-            [path, child_end.fileno(), folder, view.modules, *paths, view.is_trusted]
-        )
-        wrapping = view.wrapping(bubblewrap, folder) if bubblewrap else []
-        with tempfile.TemporaryFile() as errors:
-            with child_end:
-                process = spawn(
-                    [*wrapping, sys.executable, "-I", "-c", _START, arguments],
-                    stdout=DEVNULL,
-                    stderr=errors,
-                    pass_fds=(child_end.fileno(),),
-                    env=self._variables,
-                )
-            self._running = process, control, folder
-            try:
-                _reply(control)
-            except OSError as error:
-                self.close()
-                errors.seek(0)
-                raise ChildProcessError(last_lines(errors.read()) or str(error)) from None
+
+        def command(descriptor: int, folder: str) -> list[str]:
+            arguments = [path, descriptor, folder, view.modules, *paths, view.is_trusted]
+            wrapping = view.wrapping(bubblewrap, folder) if bubblewrap else []
+            return [*wrapping, sys.executable, "-I", "-c", _START, json.dumps(arguments)]
+
+        self._spawn("vgd-sandbox-", command, self._variables)
 
 
 def _reply(control: socket.socket) -> tuple[int, ...]:

@@ -16,11 +16,11 @@ import shutil
 import socket
 import sys
 from contextlib import suppress
-from itertools import count
 from typing import Any, NoReturn
 
 from vgd_kernel.nodes.function._python_code import compile_code
-from vgd_kernel.services.confinement.frames import JOB, MESSAGE, ORDER, REAP, REPLY
+from vgd_kernel.services.confinement.frames import JOB, MESSAGE
+from vgd_kernel.services.confinement.inside.forks import serve_forks
 from vgd_kernel.services.confinement.inside.hooks import install_audit_hook, patch_sockets
 from vgd_kernel.services.confinement.inside.jobs import FORMATTERS, Jobs
 from vgd_kernel.services.confinement.inside.link import Link
@@ -59,27 +59,11 @@ def serve(
     # A collection in a worker would copy every page that has objects. One here would leave gaps
     # all over the shared pages, for workers to fill.
     gc.freeze()
-    workers: set[int] = set()
-    with socket.socket(fileno=descriptor) as control, suppress(OSError):
-        control.sendall(REPLY.pack(0, 0))
-        for number in count():
-            control.settimeout(None if workers else IDLE_S)
-            order, passed, _, _ = posix.recv_fds(control, ORDER.size, 2)
-            if len(order) < ORDER.size:
-                break
-            kind, first, second = ORDER.unpack(order)
-            if kind == REAP:
-                workers.discard(first)
-                reply = os.waitstatus_to_exitcode(os.waitpid(first, 0)[1]), 0
-            else:
-                sockets = tuple(passed)
-                try:
-                    reply = template.fork(sockets, f"{folder}/{number}", first, second), number
-                    workers.add(reply[0])
-                except OSError as error:
-                    reply = 0, error.errno or 0
-            control.sendall(REPLY.pack(*reply))
-    for pid in workers:
+
+    def fork(sockets: tuple[int, ...], number: int, memory_bytes: int, file_bytes: int) -> int:
+        return template.fork(sockets, f"{folder}/{number}", memory_bytes, file_bytes)
+
+    for pid in serve_forks(descriptor, fork, IDLE_S) or ():
         os.kill(pid, KILL)
     shutil.rmtree(folder, ignore_errors=True)
     os._exit(0)
