@@ -4,6 +4,8 @@ Every run has its own process and `folder`. The process reads its task as a line
 its progress and results as lines of JSON (`child`); what it prints goes to the run's log. When its
 standard input closes, because the run is stopped or its parent is gone, it interrupts the user's
 code and then exits with all of its descendants.
+
+The later runs of a notebook in a backfill or a loop are forked from a warm parent (`series`).
 """
 
 from __future__ import annotations
@@ -80,4 +82,4 @@ class JobRunner(Protocol):
         """Prestart processes for these targets, which will run within seconds."""
 
     async def close(self) -> None:
-        """Stop the prestarted processes."""
+        """Stop the prestarted processes and the warm parents."""

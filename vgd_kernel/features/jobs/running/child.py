@@ -72,6 +72,10 @@ class ParentChannel:
         """Report progress; see `vgd_kernel.features.jobs.model.Progress`."""
         self._write({"done": done, "of": of, "text": redact(text)})
 
+    def imports(self, imports: dict[str, Any] | None) -> None:
+        """Report what a notebook has imported; see `series.Series.learn`."""
+        self._write({"imports": imports})
+
     def end(self, answer: dict[str, Any]) -> None:
         """Report the outcome: ``{"results": …}`` or ``{"error": TEXT, "failure": …}``."""
         self._write(answer)

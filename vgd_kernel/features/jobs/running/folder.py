@@ -73,6 +73,9 @@ NOTEBOOK_VARIABLE = "VGD_NOTEBOOK"
 RECORD_PANDAS_VARIABLE = "VGD_RECORD_PANDAS"
 """Environment variable of the runs of a job with ``record_pandas``."""
 
+SERIES = "series"
+"""Among the variables for a runner: the ID of the backfill or loop that repeats the notebook."""
+
 WITH_TABLES = "--with-tables"
 """The option with which a flow's process imports the table libraries before its task arrives."""
 

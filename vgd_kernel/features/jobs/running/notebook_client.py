@@ -9,18 +9,21 @@ import tempfile
 import threading
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import psutil  # type: ignore[import-untyped]  # it has no types
 from jupyter_client.kernelspec import KernelSpecManager
 from jupyter_client.manager import AsyncKernelManager
+from jupyter_client.provisioning.local_provisioner import LocalProvisioner
 from nbclient.exceptions import DeadKernelError
 from papermill.clientwrap import PapermillNotebookClient
 from papermill.engines import Engine
 from papermill.log import logger
 from traitlets.config import Config
 
+from vgd_kernel.features.jobs.running import forked_kernel, kernel_imports
 from vgd_kernel.features.jobs.running.child import ParentChannel
 from vgd_kernel.features.jobs.running.folder import USED
 from vgd_kernel.features.jobs.running.kernel_exit import (
@@ -33,7 +36,7 @@ from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import RESULT_TYPE
 from vgd_kernel.services.confinement.meter import Meter
 from vgd_kernel.services.interrupts import STOP_GRACE_S
-from vgd_kernel.system.host import HAS_UNIX_SOCKETS
+from vgd_kernel.system.host import HAS_UNIX_SOCKETS, whole_environment
 from vgd_kernel.system.patches import iri_grammar_source
 from vgd_kernel.toolkit.security.confinement import Policy, SandboxError
 from vgd_kernel.toolkit.security.redaction import conceal
@@ -144,7 +147,8 @@ def kernel_options(kernel: str, rules: Mapping[str, Any] | None) -> Iterator[dic
         sockets = {"transport": "ipc", "ip": f"{scratch}/socket"}
         config = Config(KernelManager=sockets | {"connection_file": f"{scratch}/kernel.json"})
         if rules is None:
-            yield {"config": config}
+            manager = {"kernel_manager_class": forked_kernel.ForkingKernelManager}
+            yield {"config": config, **(manager if forked_kernel.has_spare() else {})}
             return
         file = Path(scratch, "rules.json")
         file.write_text(json.dumps(rules), encoding="utf-8", newline="\n")
@@ -223,6 +227,7 @@ class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has
                 self._execute_hidden(_SEND_DATASETS)
         if self._task.get("record_pandas"):
             self._record_pandas()
+        stamp = self._observe_imports() if is_ipython and self._task.get("is_in_series") else ""
         super().papermill_execute_cells()
         has_stopped = self.nb.metadata.papermill.get("exception")
         has_failed = bool(has_stopped) and not has_exited_cleanly(self._cell)
@@ -241,6 +246,25 @@ class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has
             answer = self.wait_for_reply(request)["content"]["user_expressions"]["files"]
             if files := answer.get("data", {}).get("application/json"):
                 Path(self._task["folder"], USED).write_bytes(json.dumps(files).encode())
+        if stamp and not has_stopped:  # the cells that did not run might change anything
+            self._report_imports(stamp)
+
+    def _observe_imports(self) -> str:
+        """Begin to observe a kernel that a warm parent could provide; return the package stamp."""
+        if type(self.km.provisioner) not in (
+            LocalProvisioner,
+            forked_kernel.ForkingProvisioner,
+        ) or not forked_kernel.module_arguments(self.km.format_kernel_cmd()):
+            return ""
+        self._execute_hidden(kernel_imports.OBSERVER, **kernel_imports.OBSERVER_NAMES)
+        return kernel_imports.package_stamp(sys.path)
+
+    def _report_imports(self, stamp: str) -> None:
+        imports = None
+        with suppress(TargetError):  # the notebook has broken the observer
+            if report := self._evaluate(kernel_imports.OBSERVED):
+                imports = kernel_imports.imports_of(report, whole_environment(), stamp)
+        self.reports.imports(asdict(imports) if imports else None)
 
     def _record_pandas(self) -> None:
         from vgd_kernel.features.jobs.running.pandas_recording import PandasRecording
@@ -261,7 +285,7 @@ class JobClient(PapermillNotebookClient):  # type: ignore[misc]  # papermill has
             raise TargetError(f"{answer['ename']}: {answer['evalue']}")
         return answer["data"].get("application/json")
 
-    def _execute_hidden(self, source: str, **names: int) -> Any:
+    def _execute_hidden(self, source: str, **names: object) -> Any:
         code = f"exec({source!r}, {names!r})"
         while True:
             request = self.kc.execute(code, silent=True, stop_on_error=False)

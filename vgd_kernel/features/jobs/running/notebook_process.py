@@ -52,7 +52,8 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
         task: ``target`` (the notebook), ``output`` (where the executed copy goes), ``parameters``,
             ``kernel`` (the name of another one than the notebook's; may be empty),
             ``due_parameter``, ``kernel_start_s``, ``secrets`` (the strings to mask), ``shown`` (the
-            parameters without them) and perhaps ``sandbox`` and ``record_pandas``.
+            parameters without them) and perhaps ``sandbox``, ``record_pandas`` and
+            ``is_in_series``.
         reports: Gets the progress, cell by cell.
 
     Raises:
@@ -270,6 +271,10 @@ def _count(cells: Sequence[Any], tag: str) -> int:
     return sum(tag in cell.get("metadata", {}).get("tags", ()) for cell in cells)
 
 
-if __name__ == "__main__":
+def main() -> None:
     gc.set_threshold(50_000)  # imports make little garbage, and the data is in the kernel
     serve(execute)
+
+
+if __name__ == "__main__":
+    main()

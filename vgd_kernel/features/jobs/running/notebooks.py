@@ -32,6 +32,7 @@ from vgd_kernel.features.jobs.running.folder import (
     NOTEBOOK_VARIABLE,
     RUNS,
     SECRETS_VARIABLE,
+    SERIES,
     new_folder,
     repeat_warning,
     step_folder,
@@ -244,6 +245,7 @@ class Notebooks:
                 rules["variables"][SECRETS_VARIABLE] = "null"  # it cannot have any
                 rules["variables"][DATASETS_VARIABLE] = "[]"  # it sends them to its client
                 traced["sandbox"] = rules
+            series = {SERIES: step.flow_run} if step.item_count > 1 else {}
             own = runs / notebook.name
             folder = step_folder(self._job, notebook) if self._job else new_folder(own)
             try:
@@ -253,7 +255,7 @@ class Notebooks:
                     run=secrets.token_hex(8),
                     folder=folder,
                     progress=lambda progress: report(_shown(progress)),
-                    variables={APPENDS_VARIABLE: str(step.nested_log or "")},
+                    variables={APPENDS_VARIABLE: str(step.nested_log or ""), **series},
                     **traced,
                 )
             except TargetError as error:

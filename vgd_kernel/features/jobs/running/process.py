@@ -7,10 +7,10 @@ import os
 import threading
 import time
 from collections import defaultdict
-from collections.abc import Coroutine, Mapping, Sequence
+from collections.abc import Callable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Protocol
 
 from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.running import OnProgress
@@ -18,7 +18,7 @@ from vgd_kernel.features.jobs.running.folder import LOG, last_line
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.services.run_record import FOLDER_VARIABLE
-from vgd_kernel.system.process import PIPE, Process, kill_tree, start
+from vgd_kernel.system.process import PIPE, Process, descendants, kill_tree, start
 from vgd_kernel.system.selector import wait_for_pipes
 from vgd_kernel.toolkit.security.confinement import SandboxError
 from vgd_kernel.toolkit.security.redaction import conceal
@@ -71,6 +71,9 @@ class ActiveRun:
 
         with contextlib.suppress(psutil.Error):
             self.cpu_s = sum(psutil.Process(self.pid).cpu_times()[:4])
+        for process in descendants(self.pid):  # a warm parent has the time of a loop's notebooks
+            with contextlib.suppress(psutil.Error):
+                self.cpu_s += sum(process.cpu_times()[:4])
 
     def end(self, reason: str) -> None:
         """Kill its process tree, so that the run fails. Blocks."""
@@ -91,6 +94,11 @@ class Started(NamedTuple):
 
 
 Starting = asyncio.Task[Started]
+
+
+class ProcessSource(Protocol):
+    async def take(self, command: Sequence[str]) -> Started:
+        """Return a process that waits for its task, as if the command had started it."""
 
 
 class RunProcessPool:
@@ -163,7 +171,7 @@ def _end(started: Started) -> None:
 
 
 async def carry_out(
-    processes: RunProcessPool,
+    processes: ProcessSource,
     command: Sequence[str],
     task: Mapping[str, Any],
     *,
@@ -171,6 +179,7 @@ async def carry_out(
     environment: Mapping[str, str],
     progress: OnProgress,
     active: ActiveRun,
+    on_imports: Callable[[Any], None] = lambda imports: None,
 ) -> dict[str, Any]:
     """Run a task in a process and return the results. Cancellation stops the process first.
 
@@ -182,6 +191,7 @@ async def carry_out(
         environment: Variables for this run only.
         progress: Called on the loop.
         active: Gets the process id, so that the run can be measured and killed.
+        on_imports: Gets the report of `ParentChannel.imports`.
 
     Raises:
         TargetError: The run failed, or its process exited unexpectedly.
@@ -200,6 +210,8 @@ async def carry_out(
             report = json.loads(line)
             if "done" in report:
                 progress(Progress(**report))
+            elif "imports" in report:
+                on_imports(report["imports"])
             else:
                 answer = report
                 active.answered()

@@ -9,11 +9,11 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.jobs.notebook_secrets import secrets_in, shown
-from vgd_kernel.features.jobs.running import OnProgress, Outcome
+from vgd_kernel.features.jobs.running import OnProgress, Outcome, written
 from vgd_kernel.features.jobs.running.cluster_runs import ClusterRuns
 from vgd_kernel.features.jobs.running.environments import JobEnvironment
 from vgd_kernel.features.jobs.running.flow_parameters import read_flow
@@ -26,6 +26,7 @@ from vgd_kernel.features.jobs.running.folder import (
     RETRIED,
     RETRY_VARIABLE,
     SECRETS_VARIABLE,
+    SERIES,
     TYPED_FIELDS_VARIABLE,
     WITH_TABLES,
     begin_appends,
@@ -54,6 +55,8 @@ from vgd_kernel.services.run_record import (
     read_record,
     write_record,
 )
+from vgd_kernel.system.host import CAN_FORK_LIBRARIES
+from vgd_kernel.system.live_files import file_digest
 from vgd_kernel.toolkit.distribution.placement import Placement
 from vgd_kernel.toolkit.python.environment import Entries, declarations
 from vgd_kernel.toolkit.runtime.append_log import UNKNOWN, add_warning, store
@@ -63,6 +66,9 @@ from vgd_kernel.toolkit.security.literal_secrets import reference_to
 from vgd_kernel.toolkit.security.redaction import as_typed, conceal, field_key
 from vgd_kernel.toolkit.telemetry.tracing import TRACE_VARIABLE
 from vgd_kernel.toolkit.values.serialize import to_jsonable
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.jobs.running.series import Series, WarmParents
 
 NOTEBOOK_COMMAND = (
     sys.executable, "-P", "-m", "vgd_kernel.features.jobs.running.notebook_process",
@@ -96,6 +102,7 @@ class Runner:
         """Start flows with ``flow_command``; without a ``cluster``, placements are ignored."""
         self._flow_command = flow_command
         self._processes = RunProcessPool(environment)
+        self._warm_parents: WarmParents | None = None
         self._prestarting: asyncio.Task[None] | None = None
         self._environment = environment
         self._cluster = cluster
@@ -120,19 +127,21 @@ class Runner:
         source: Path | None = None,
         sandbox: Mapping[str, Any] | None = None,
     ) -> Outcome:
-        retried = (variables or {}).get(RETRY_VARIABLE)
-        fills = (variables or {}).get(FILLS_VARIABLE, "").split()
+        variables = dict(variables or {})
+        series = variables.pop(SERIES, "")
+        retried = variables.get(RETRY_VARIABLE)
+        fills = variables.get(FILLS_VARIABLE, "").split()
         prepared = await asyncio.to_thread(
             _prepare, target, parameters, run, folder, resume, kernel, source, retried, fills
         )
-        prepared.environment.update(variables or {})
-        if RETRY_VARIABLE in (variables or {}):
+        prepared.environment.update(variables)
+        if RETRY_VARIABLE in variables:
             prepared.task["is_retry"] = True
         if bundle := prepared.environment.pop(BUNDLE_PATH, ""):
             prepared.task["bundle"] = bundle
         has_consent, own = bool(placement and placement.bring_packages), None
         if has_consent:  # also for the flows that a notebook runs
-            variables = {**(variables or {}), "VGD_BRING_PACKAGES": "true"}
+            variables = {**variables, "VGD_BRING_PACKAGES": "true"}
             prepared.environment.update(variables)
         if self.cache is not None and declarations(prepared.entries):
             own = JobEnvironment(self.cache, prepared.entries, progress, has_consent)
@@ -157,9 +166,7 @@ class Runner:
         self.on_start(active)
         try:
             if self._cluster is not None and placement is not None and placement.names_a_worker:
-                order = await asyncio.to_thread(
-                    _order, prepared, resume, variables or {}, self.give
-                )
+                order = await asyncio.to_thread(_order, prepared, resume, variables, self.give)
                 if own is not None:
                     everything = {**self._environment, **prepared.environment}
                     order = replace(
@@ -169,7 +176,7 @@ class Runner:
             else:
                 if own is not None:
                     prepared.task["bundle"] = await own.build_here()
-                results = await self._run_locally(prepared, progress, active)
+                results = await self._run_locally(prepared, progress, active, series)
             files = await asyncio.to_thread(files_of, prepared.folder)
             others = [file for file in files if file != prepared.output]
             masked = {name: to_jsonable(results[name], numbers="kept") for name in results}
@@ -187,7 +194,7 @@ class Runner:
         return outcome
 
     async def _run_locally(
-        self, prepared: _Prepared, progress: OnProgress, active: ActiveRun
+        self, prepared: _Prepared, progress: OnProgress, active: ActiveRun, series_id: str
     ) -> dict[str, Any]:
         environment = {**self._environment, **prepared.environment}
         task = {
@@ -197,15 +204,37 @@ class Runner:
         }
         if environment.get(RECORD_PANDAS_VARIABLE) and not task["is_step"]:  # a step inherits it
             task["record_pandas"] = True
+        series = await self._series(series_id, prepared) if series_id else None
+        task["is_in_series"] = series is not None
         return await carry_out(
-            self._processes,
+            series or self._processes,
             NOTEBOOK_COMMAND if prepared.output else self._command_for(prepared.entries),
             task,
             folder=prepared.folder,
             environment=prepared.environment,
             progress=progress,
             active=active,
+            on_imports=series.learn if series else lambda imports: None,
         )
+
+    async def _series(self, id: str, prepared: _Prepared) -> Series | None:
+        """Return the series of a run, unless it must start cold."""
+        task = prepared.task
+        if not (CAN_FORK_LIBRARIES and prepared.output) or "sandbox" in task:
+            return None
+        # the record of a file trigger's run counts the programs that it starts
+        is_recorded = await asyncio.to_thread((prepared.folder / written.WRITTEN).exists)
+        if is_recorded or written.VARIABLE in self._environment:
+            return None
+        try:
+            digest = await asyncio.to_thread(file_digest, Path(task["source"]))
+        except OSError:  # the run reports that
+            return None
+        if self._warm_parents is None:
+            from vgd_kernel.features.jobs.running.series import WarmParents
+
+            self._warm_parents = WarmParents(self._processes, self._environment)
+        return self._warm_parents.series((id, task["target"], task["kernel"], digest))
 
     def _command_for(self, entries: Entries) -> Sequence[str]:
         with_tables = (*self._flow_command, WITH_TABLES)
@@ -232,6 +261,8 @@ class Runner:
     async def close(self) -> None:
         self._cancel_prestarting()
         await self._processes.close()
+        if self._warm_parents is not None:
+            await asyncio.to_thread(self._warm_parents.close)
 
 
 def _is_table_flow(file: Path) -> bool:
