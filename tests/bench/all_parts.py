@@ -14,6 +14,7 @@ import conformance.command
 import cost.command
 import engine.command
 import jobs.command
+import jobs.series
 import kube.command
 import live_pages.command
 import mesh.command
@@ -46,10 +47,12 @@ WATCHING = "Watching pandas"
 EVERYDAY = "Everyday jobs with tables"
 LOOPS = "Loops"
 ON_DASK = "Tables on Dask"
+SERIES = "Many runs of a notebook"
 OWN_RUNS = {
     "dask": ON_DASK,
     "everyday": EVERYDAY,
     "loops": LOOPS,
+    "notebook_runs": SERIES,
     "targets": TARGETS,
     "watching": WATCHING,
 }
@@ -73,6 +76,7 @@ SECTIONS: dict[str, dict[str, Measure]] = {
     "Community nodes": community.costs.PARTS | community.command.PARTS | companion.command.PARTS,
     "The engine": engine.command.PARTS | micro.command.PARTS | sandbox.command.PARTS,
     "Jobs and servers": jobs.command.PARTS | rest.command.PARTS | backup.command.PARTS,
+    SERIES: jobs.series.PARTS,
     TARGETS: targets.command.PARTS,
     "Workers": cluster.command.PARTS | wires.command.PARTS | wires.durable.PARTS,
     "The mesh": mesh.command.PARTS,
