@@ -29,6 +29,9 @@ programs.add_to_path()
 # no process of a test announces itself on a real network, or takes a port that another may want
 os.environ.update(VGD_MDNS="false", VGD_MESH_PORT="0")
 
+# what one test has read is not cached for the next; the cache's tests bring their own
+os.environ["VGD_TABLE_CACHE_MB"] = "0"
+
 # a client takes the only server that runs, which must not be another test process's or the user's
 os.environ["JUPYTER_RUNTIME_DIR"] = tempfile.mkdtemp(prefix="vgd-runtime-")
 atexit.register(shutil.rmtree, os.environ["JUPYTER_RUNTIME_DIR"], ignore_errors=True)

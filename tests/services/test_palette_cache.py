@@ -45,7 +45,7 @@ def test_an_outdated_or_damaged_file_is_replaced(file, damage):
 
 def test_an_edit_changes_the_fingerprint_and_a_running_process_has_none(tmp_path, monkeypatch):
     monkeypatch.setattr(palette_cache, "_PACKAGE", tmp_path)
-    fingerprint, source = palette_cache._fingerprint.__wrapped__, tmp_path / "node.py"
+    fingerprint, source = palette_cache.code_fingerprint.__wrapped__, tmp_path / "node.py"
     source.touch()
     assert fingerprint() is None
     os.utime(source, (1, 1))

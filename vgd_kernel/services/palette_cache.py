@@ -37,7 +37,7 @@ def cached_palette(registry: Registry) -> list[dict[str, Any]]:
 
 def builtin_palette() -> list[dict[str, Any]] | None:
     """Read the cache, or fill it. Return None if the types of this process cannot be cached."""
-    fingerprint = _fingerprint()
+    fingerprint = code_fingerprint()
     if fingerprint is None:
         return None
     files = _cache_files()
@@ -67,7 +67,7 @@ def _cache_files() -> list[Path]:
 
 
 @cache
-def _fingerprint() -> str | None:
+def code_fingerprint() -> str | None:
     """Identify the installed code; None if this process may have imported an earlier version."""
     # Installing any package modifies this folder. A native package is never in an archive.
     libraries = Path(pydantic_core.__file__).parents[1]

@@ -166,6 +166,12 @@ def write_private(path: Path, data: bytes, *, sync: bool = True) -> None:
         stream.write(data)
 
 
+def exclude_from_backups(folder: Path) -> None:
+    """Mark a folder as a cache, which `vgd backup` skips (https://bford.info/cachedir/)."""
+    if not (tag := folder / "CACHEDIR.TAG").exists():
+        write_private(tag, b"Signature: 8a477f597d28d172789f06886806bc55\n", sync=False)
+
+
 def sync_folder(folder: Path) -> None:
     """Write a folder's entries to the disk; Windows does so by itself.
 

@@ -25,13 +25,16 @@ from vgd_kernel._dataclasses import dataclass
 from vgd_kernel.features.environments.settings import EnvironmentSettings
 from vgd_kernel.features.environments.uv import PackageError
 from vgd_kernel.settings import Settings, secrets_folder
-from vgd_kernel.system.files import delete_locked, lock_file, locked, write_private
+from vgd_kernel.system.files import (
+    delete_locked,
+    exclude_from_backups,
+    lock_file,
+    locked,
+    write_private,
+)
 from vgd_kernel.system.live_files import file_digest
 
 DAY_S = 86400
-
-_TAG = b"Signature: 8a477f597d28d172789f06886806bc55\n"
-"""Keeps the folder out of backups."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +53,7 @@ class Cache:
             raise PackageError(f"{digest!r} is not a SHA-256 hash.")
         if not (self.folder / kind).is_dir():
             self.folder.mkdir(parents=True, exist_ok=True, mode=0o700)
-            write_private(self.folder / "CACHEDIR.TAG", _TAG, sync=False)
+            exclude_from_backups(self.folder)
             (self.folder / kind).mkdir(mode=0o700, exist_ok=True)
         return self.folder / kind / digest
 

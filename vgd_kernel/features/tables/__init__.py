@@ -18,6 +18,7 @@ ARCHITECTURE.md has a map of the packages. These modules are beside them:
 - `refusal`: the error of a node whose result would be wrong, with its rows and remedies.
 - `preloading`: the libraries that a kernel or a job's process imports while it waits.
 - `settings`: when `plan` applies, and its limits.
+- `column_cache`: keeps what was parsed from large CSV files for later runs.
 - `publishing`: the service through which nodes write reports and files. `model`: its protocol.
 - `loops`: the items, places and results of *for each* and *collect*.
 - `packing`: the service that stores the DataFrames that wait at a node.

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from contextlib import AbstractContextManager
 from pathlib import Path
-from typing import Any, Protocol, runtime_checkable
+from typing import Any, NamedTuple, Protocol, runtime_checkable
 
 from vgd_kernel.model import Context, Message, Receive
 
@@ -34,6 +34,12 @@ class Publishing(Protocol):
         Raises:
             VgdError: This machine has no browser for it, or the browser failed.
         """
+
+
+class Caching(NamedTuple):
+    """Gives readers their `ColumnCache`, or None if it is turned off."""
+
+    columns: Any
 
 
 class Loops(Protocol):

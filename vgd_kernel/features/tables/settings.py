@@ -20,6 +20,10 @@ class TableSettings(BaseModel):
     table_memory_mb: int = Field(default=0, ge=0)
     """The most memory that one query, or loading its result, may use. With 0, the limit is what
     the machine or container has available."""
+    table_cache_mb: int = Field(default=2000, ge=0)
+    """The most disk space for the parsed columns of local CSV files of 1 MB or more, which spare
+    later runs from parsing them again. The cache also takes at most a quarter of the free space.
+    Use 0 to turn it off."""
     table_cluster: bool = False
     """Run queries over large tables on the Dask cluster. Every worker must see the files at the
     same path. Without a cluster, a query fails, but a job runs it on its own machine. A cluster

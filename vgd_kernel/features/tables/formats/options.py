@@ -19,6 +19,7 @@ from vgd_kernel.toolkit.values.row_numbers import Jumps
 if TYPE_CHECKING:
     import pandas as pd
 
+    from vgd_kernel.features.tables.column_cache import ColumnCache
     from vgd_kernel.features.tables.formats.areas import Area
     from vgd_kernel.features.tables.formats.sources import Source
 
@@ -101,6 +102,7 @@ class Options:
         headers: Are sent to the server of an HTTP URL, and to no other.
         guard: Checks access to each file and host.
         progress: Receives progress messages; raising from it aborts the read.
+        cache: Keeps what is parsed from large CSV files. It is loaded on its first use.
     """
 
     format: Format = ""
@@ -131,6 +133,7 @@ class Options:
     guard: Guard = NO_GUARD
     max_bytes: int | None = None
     headers: Mapping[str, str] = field(default_factory=dict, repr=False)
+    cache: ColumnCache | None = field(default=None, repr=False)
 
     def infers(self, column: str) -> bool:
         """Return whether the reader chooses a column's type."""

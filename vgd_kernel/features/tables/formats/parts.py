@@ -2,16 +2,24 @@
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Any
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.tables.formats.files import read_file
 from vgd_kernel.features.tables.formats.options import (
+    SUFFIXES,
     Options,
     Reading,
     TableError,
 )
-from vgd_kernel.features.tables.formats.sources import Source
+from vgd_kernel.features.tables.formats.sources import Source, suffix_of
 from vgd_kernel.features.tables.refusal import RefusalError
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.tables.column_cache import Entry
+
+MIN_CACHED_BYTES = 2**20
+"""Smaller files are read together, which costs little more than an entry for each one would."""
 
 NOTATIONS = {
     ".": "a decimal point", ",": "a decimal comma",
@@ -35,8 +43,29 @@ def naming(source: Source) -> Iterator[None]:
 
 def read_source(source: Source, options: Options) -> Reading:
     """Read a file or a sheet, naming it in errors."""
-    with naming(source):
-        return read_file(source, options)
+    entry = cache_entry(source, options, "reading")
+    reading: Reading | None = entry.load() if entry else None
+    if reading is None:
+        with naming(source):
+            reading = read_file(source, options)
+        if entry and reading.guesses["format"] == "csv":
+            entry.store(reading, has_columns=True)
+    return reading
+
+
+def is_worth_caching(source: Source) -> bool:
+    """Return whether it is a large CSV file, and not a download or an unpacked copy."""
+    is_original = bool(source.origin) and source.path == Path(source.origin).expanduser()
+    if not is_original or SUFFIXES.get(suffix_of(source.name)) != "csv":
+        return False
+    return source.path.stat().st_size >= MIN_CACHED_BYTES
+
+
+def cache_entry(source: Source, options: Options, *key: object) -> Entry | None:
+    """Return the place of a result for a file, if it is cached; see `ColumnCache.entry`."""
+    if options.cache is None or not is_worth_caching(source):
+        return None
+    return options.cache.entry(source, options, *key)
 
 
 def files_of(*parts: Part) -> list[Part]:

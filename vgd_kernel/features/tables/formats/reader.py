@@ -26,7 +26,13 @@ from vgd_kernel.features.tables.formats.options import (
     listed,
     quoted,
 )
-from vgd_kernel.features.tables.formats.parts import Part, files_of, naming, read_source
+from vgd_kernel.features.tables.formats.parts import (
+    Part,
+    files_of,
+    is_worth_caching,
+    naming,
+    read_source,
+)
 from vgd_kernel.features.tables.formats.sources import Source, sources_of, without_secrets
 from vgd_kernel.features.tables.refusal import RefusalError
 from vgd_kernel.features.tables.steps.unreadable import notation_remedies
@@ -114,7 +120,9 @@ def _with_similar(
     if (layout := similar_files.plain_layout(previous, options)) is None:
         yield from _read_alone(source, options)
         return
-    for each in similar_files.read_similar(chain([source], later), layout, options):
+    # Large files are read faster alone, also without a cache.
+    sources = chain([source], later)
+    for each in similar_files.read_similar(sources, layout, options, skips=is_worth_caching):
         yield from _read_alone(each, options) if isinstance(each, Source) else [each.part]
 
 

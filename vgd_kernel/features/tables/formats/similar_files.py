@@ -13,7 +13,7 @@ Any other file is left to the caller, who reads it alone and so reports what is 
 """
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from itertools import compress, groupby
 from typing import Any, NamedTuple
@@ -105,11 +105,21 @@ def plain_layout(part: Part, options: Options) -> PlainLayout | None:
 
 
 def read_similar(
-    sources: Iterable[Source], layout: PlainLayout, options: Options
+    sources: Iterable[Source],
+    layout: PlainLayout,
+    options: Options,
+    *,
+    skips: Callable[[Source], bool] = lambda source: False,
+    separates: Callable[[Source], bool] = lambda source: False,
 ) -> Iterator[Run | Source]:
-    """Yield runs of the files that have a layout, and the others unread, all in their order."""
+    """Yield runs of the files that have a layout, and the others unread, all in their order.
+
+    Args:
+        skips: Chooses files that stay unread.
+        separates: Chooses files that share a run with no other.
+    """
     options = replace(options, format="csv")
-    for batch in _batches(sources, layout, options):
+    for batch in _batches(sources, layout, options, skips):
         bodies = pa.array([file.body for file in batch], pa.large_binary())
         is_regular = matches(bodies, _rows_pattern(layout)).to_pylist()
         del bodies
@@ -118,6 +128,9 @@ def read_similar(
         positions = iter(range(len(regular)))
         places = [next(positions) if each else -1 for each in is_regular]
         keys = [table.key(at) if table and at >= 0 else None for at in places]
+        for at, file in enumerate(batch):
+            if keys[at] and separates(file.source):
+                keys[at] = (at,)
         for key, group in groupby(range(len(batch)), keys.__getitem__):
             members = list(group)
             if table and key:
@@ -127,13 +140,18 @@ def read_similar(
 
 
 def _batches(
-    sources: Iterable[Source], layout: PlainLayout, options: Options
+    sources: Iterable[Source],
+    layout: PlainLayout,
+    options: Options,
+    skips: Callable[[Source], bool],
 ) -> Iterator[list[_File]]:
     batch, size_bytes = list[_File](), 0
     try:
         for source in sources:
             options.progress(f"reading {source.label}")
-            batch.append(_opened(source, layout, options))
+            batch.append(
+                _File(source, Reading()) if skips(source) else _opened(source, layout, options)
+            )
             size_bytes += len(batch[-1].body)
             if size_bytes >= BATCH_BYTES or not size_bytes:
                 yield batch

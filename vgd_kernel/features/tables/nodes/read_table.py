@@ -32,6 +32,7 @@ from vgd_kernel.features.tables.formats.options import (
     Rule,
     TableError,
 )
+from vgd_kernel.features.tables.model import Caching
 from vgd_kernel.features.tables.preview import PREVIEW_ROWS, Arrival, Decision, Preview
 from vgd_kernel.features.tables.steps.current_submission import submission_of
 from vgd_kernel.features.tables.steps.file_rows import FileRead, file_stamps, note_file_read
@@ -44,7 +45,7 @@ from vgd_kernel.features.tables.steps.table import SOURCE_COLOR, PandasCode, Tab
 from vgd_kernel.features.tables.steps.type_fields import TYPE_LABELS, TypeOfColumn
 from vgd_kernel.features.tables.steps.warnings import show_result
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Phrase, Receive, text_field
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.fields import NumberText, Text, checked, has_environment
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.message import READ_FROM
@@ -430,6 +431,13 @@ def _with_variables(options: Options, ctx: Context) -> Options:
     return replace(options, headers=headers)
 
 
+def _with_cache(options: Options, ctx: Context) -> Options:
+    try:
+        return replace(options, cache=ctx.service(Caching).columns)
+    except PlatformError, KeyError:  # the run has no such service
+        return options
+
+
 def _check_headers(node: ReadTable, name: str, options: Options) -> None:
     """Refuse headers that have no effect. Messages may name both files and URLs."""
     if options.headers and node.path and not name.lower().startswith(("http://", "https://")):
@@ -591,6 +599,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
                 filename = name_to_read(filename, ctx.env, ctx.time(), locate)
             name = "" if _has_content(node, msg) else locate(filename)
             options = replace(options_of(node), progress=progress, guard=guard_of(ctx.service))
+            options = _with_cache(options, ctx)
             _check_headers(node, name, options)
             if node.headers:
                 options = _with_variables(options, ctx)

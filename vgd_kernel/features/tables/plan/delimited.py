@@ -12,9 +12,9 @@ only have to match.
 import re
 import zlib
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import field, replace
+from dataclasses import field, fields, replace
 from functools import partial
-from itertools import islice
+from itertools import groupby, islice
 from pathlib import Path
 from typing import Any
 
@@ -44,7 +44,7 @@ from vgd_kernel.features.tables.formats.missing_values import (
     report_text_markers,
 )
 from vgd_kernel.features.tables.formats.options import Options, Reading, Rule, listed, quoted
-from vgd_kernel.features.tables.formats.parts import files_of
+from vgd_kernel.features.tables.formats.parts import cache_entry, files_of, is_worth_caching
 from vgd_kernel.features.tables.formats.reader import joined
 from vgd_kernel.features.tables.formats.script_reading import (
     MEAN,
@@ -52,7 +52,12 @@ from vgd_kernel.features.tables.formats.script_reading import (
     TOTAL,
 )
 from vgd_kernel.features.tables.formats.script_totals import total_labels
-from vgd_kernel.features.tables.formats.similar_files import Run, plain_layout, read_similar
+from vgd_kernel.features.tables.formats.similar_files import (
+    PlainLayout,
+    Run,
+    plain_layout,
+    read_similar,
+)
 from vgd_kernel.features.tables.formats.sources import Source
 from vgd_kernel.features.tables.formats.subtotals import ANY_TOTAL_WORD, category_warnings
 from vgd_kernel.features.tables.plan.cell_checks import (
@@ -230,19 +235,59 @@ def _check_files(
     files: Sequence[File], excerpt: Path, options: Options, work: Work
 ) -> Iterator[_CheckedFiles]:
     """Detect the layout of the first file, and of those later ones that are not similar to it."""
+    check = partial(_check_new_files, excerpt=excerpt, work=work)
+    (first,) = _cached_checks(files[:1], None, options, check)
+    yield first
+    layout = plain_layout((first.excerpt, first.reading), options)
+    yield from _cached_checks(files[1:], layout, options, check)
 
+
+def _cached_checks(
+    files: Sequence[File],
+    layout: PlainLayout | None,
+    options: Options,
+    check: Callable[[Sequence[File], PlainLayout | None, Options], Iterator[_CheckedFiles]],
+) -> Iterator[_CheckedFiles]:
+    """Check only the files that no earlier run has checked."""
+    key = "checked", pl.__version__, layout
+    entries = {file: cache_entry(file.source, options, *key) for file in files}
+    known = {file: entry.load() for file, entry in entries.items() if entry}
+    for is_known, group in groupby(files, lambda file: bool(known.get(file))):
+        if is_known:
+            for values in (known[file] for file in group):
+                texts = partial(_texts, values["starts"], values["layout"], options)
+                yield _CheckedFiles(**values, checks=CellChecks(values["reading"], options, texts))
+            continue
+        for each in check(list(group), layout, options):
+            if len(each.starts) == 1 and (entry := entries[next(iter(each.starts))]):
+                entry.store(
+                    {x.name: getattr(each, x.name) for x in fields(each) if x.name != "checks"}
+                )
+            yield each
+
+
+def _check_new_files(
+    files: Sequence[File],
+    layout: PlainLayout | None,
+    options: Options,
+    *,
+    excerpt: Path,
+    work: Work,
+) -> Iterator[_CheckedFiles]:
     def check_alone(file: File) -> _CheckedFiles:
         try:
             return _check_file(file, file.at(excerpt), options, work)
         except NotScannedError as reason:
             raise NotScannedError(f"In {file.name}, {reason}.") from None
 
-    yield (first := check_alone(files[0]))
-    later = iter(files[1:])
-    if (layout := plain_layout((first.excerpt, first.reading), options)) is None:
-        yield from map(check_alone, later)
+    def is_cached(source: Source) -> bool:
+        return options.cache is not None and is_worth_caching(source)
+
+    if layout is None:
+        yield from map(check_alone, files)
         return
-    for each in read_similar((file.at(file.path) for file in files[1:]), layout, options):
+    later = iter(files)
+    for each in read_similar((x.source for x in files), layout, options, separates=is_cached):
         if isinstance(each, Source):
             yield check_alone(next(later))
         elif checked := _check_run(each, own := list(islice(later, len(each.contents))), options):

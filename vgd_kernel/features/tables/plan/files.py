@@ -57,6 +57,11 @@ class File:
         return Source(self.name, path, "", self.constants)
 
     @property
+    def source(self) -> Source:
+        """The file itself, for the reader."""
+        return Source(self.name, self.path, str(self.path), self.constants)
+
+    @property
     def size_bytes(self) -> int:
         return self.stamp[2]
 
@@ -90,6 +95,14 @@ def options_key(options: Options) -> str:
 def _stamp(path: Path) -> tuple[int, ...]:
     stat = path.stat()
     return stat.st_mtime_ns, stat.st_ctime_ns, stat.st_size, stat.st_ino, stat.st_dev
+
+
+def may_change_unnoticed(file: File) -> bool:
+    """Return whether a file is so new that a further change might leave its stamp as it is."""
+    return any(
+        abs(time.time_ns() - time_ns) / 1e9 < (_TICK_S if time_ns % 10**9 else _COARSE_TICK_S)
+        for time_ns in file.stamp[:2]
+    )
 
 
 def wait_for_next_timestamp(files: Sequence[File]) -> None:
