@@ -227,8 +227,10 @@ def scan_delimited(files: Sequence[File], options: Options, scratch: Path, work:
     with files[0].path.open("rb") as first:
         lines = first.read(SAMPLE_BYTES).count(b"\n") - _header_lines(parts[0][1])
     first_rows = min(SAMPLE_ROWS, max(0, lines))
+    markers = checked[0].layout.null_markers
     openers = [each.layout.scan for each in checked for _ in each.starts]
-    return Scan(whole, frames, joined(parts, options), rows, first_rows, checksums, openers=openers)
+    reading = joined(parts, options)
+    return Scan(whole, frames, reading, rows, first_rows, checksums, markers, openers)
 
 
 def _check_files(

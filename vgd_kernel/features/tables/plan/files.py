@@ -123,6 +123,7 @@ class Scan:
         rows: The number of all rows.
         first_rows: So many rows of the reading are the first of the table.
         checksums: The CRC-32 of each file to which rows can be appended.
+        null_markers: The texts that are empty cells in all CSV files.
         openers: Give the ``parts`` from copies of the files.
         part_rows: The number of rows in each file, if that is known.
     """
@@ -133,5 +134,6 @@ class Scan:
     rows: int
     first_rows: int
     checksums: Mapping[File, int] = field(default_factory=dict)
+    null_markers: Sequence[str] = ()
     openers: Sequence[Opener] = ()
     part_rows: Sequence[int] = ()

@@ -34,6 +34,7 @@ from vgd_kernel.features.tables.nodes.join_tables import JoinTables
 from vgd_kernel.features.tables.nodes.select_columns import SelectColumns
 from vgd_kernel.features.tables.pandas_helpers.arrow_columns import STORED_NAN, with_string_types
 from vgd_kernel.features.tables.plan import lowering
+from vgd_kernel.features.tables.plan.cached_columns import cached_frame
 from vgd_kernel.features.tables.plan.files import ChangedError, File, Scan, options_key
 from vgd_kernel.features.tables.plan.lowering import NotLowered, Query, Verdict
 from vgd_kernel.features.tables.plan.lowering.dtypes import (
@@ -244,7 +245,8 @@ class LazyTable(Deferred):
     def _execute(
         self, view: View | None, narrowing: View | None, work: Work, scratch: Path
     ) -> tuple[Spooled, Verdict]:
-        query = _with_stored_tables(self._distributed(scratch, work, narrowing), scratch)
+        query = self._distributed(scratch, work, narrowing)
+        query = _with_stored_tables(self._with_cached_columns(query, scratch, work), scratch)
         query, keys = without_group_order(query) if view is None else (query, ())
         outputs, paths = list[pl.LazyFrame](), list[Path]()
 
@@ -270,6 +272,18 @@ class LazyTable(Deferred):
         for origin, frame in zip(origins, frames, strict=True):
             origin.attrs = frame.attrs
         return origins
+
+    def _with_cached_columns(self, query: Query, scratch: Path, work: Work) -> Query:
+        """Use the cache in a step's own query; a later look at some rows would gain nothing."""
+        sources = [each for each in self.sources() if each.is_cached]
+        if not sources or query is not self.query or self.has_run:
+            return query
+        needed, changes = needed_columns(query), dict[Query, dict[str, Any]]()
+        for each in (each for each in sources if each.query in needed):
+            arguments = each.files, each.scan, each.options, needed[each.query]
+            if (frame := cached_frame(*arguments, scratch, work)) is not None:
+                changes[each.query] = {"operation": frame.clone}
+        return copies_of(query, lambda part: changes.get(part, {}))[query] if changes else query
 
     @property
     def asks_for_cluster(self) -> bool:
@@ -420,6 +434,15 @@ class SourceTable(LazyTable):
     def is_sandboxed(self) -> bool:
         """Whether a policy limits what its node may read."""
         return self._options.guard.is_active
+
+    @property
+    def options(self) -> Options:
+        return self._options
+
+    @property
+    def is_cached(self) -> bool:
+        """Whether its files are CSV, and the cache is turned on."""
+        return self._options.cache is not None and bool(self.scan.checksums)
 
     def on_workers(self, result: Query) -> Source:
         """Return its files as the workers read them for a query."""
