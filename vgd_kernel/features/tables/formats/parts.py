@@ -12,7 +12,7 @@ from vgd_kernel.features.tables.formats.options import (
     Reading,
     TableError,
 )
-from vgd_kernel.features.tables.formats.sources import Source, suffix_of
+from vgd_kernel.features.tables.formats.sources import Source
 from vgd_kernel.features.tables.refusal import RefusalError
 
 if TYPE_CHECKING:
@@ -56,7 +56,7 @@ def read_source(source: Source, options: Options) -> Reading:
 def is_worth_caching(source: Source) -> bool:
     """Return whether it is a large CSV file, and not a download or an unpacked copy."""
     is_original = bool(source.origin) and source.path == Path(source.origin).expanduser()
-    if not is_original or SUFFIXES.get(suffix_of(source.name)) != "csv":
+    if not is_original or SUFFIXES.get(source.path.suffix.lower()) != "csv":
         return False
     return source.path.stat().st_size >= MIN_CACHED_BYTES
 

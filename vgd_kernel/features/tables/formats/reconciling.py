@@ -127,6 +127,6 @@ def _declared_texts(parts: list[Part]) -> set[str]:
         folded(name)
         for _, part in parts
         for name, column in part.frame.items()
-        if column.count() and name not in part.spellings
+        if folded(name) in converted and column.count() and name not in part.spellings
         if not is_strings(column) or getattr(part.rules.get(str(name)), "has_own_values", False)
     }
