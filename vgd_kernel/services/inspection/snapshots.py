@@ -167,7 +167,8 @@ def _head(value: Any, items: int, depth: int = 0) -> Any:
     if isinstance(value, (str, bytes, bytearray)):
         return value[: max(200, 100 * items)]
     if hasattr(value, "iloc"):
-        return value.take(range(min(items, len(value))))
+        # Arrow would join all chunks of a column first, and taking all rows would copy none.
+        return value.iloc[: items + 1].take(range(min(items, len(value))))
     if isinstance(value, (dict, list, tuple)) and depth < 8:
         if isinstance(value, dict):
             return {k: _head(v, items, depth + 1) for k, v in islice(value.items(), items)}
