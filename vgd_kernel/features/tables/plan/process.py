@@ -66,7 +66,8 @@ class _QueryProcess:
         )  # fmt: skip
         self._process = psutil.Process(self._child.pid)
         self._answers: SimpleQueue[bytes] = SimpleQueue()
-        threading.Thread(target=self._listen, name="vgd-query", daemon=True).start()
+        self._listener = threading.Thread(target=self._listen, name="vgd-query", daemon=True)
+        self._listener.start()
 
     def _listen(self) -> None:
         assert self._child.stdout is not None
@@ -119,6 +120,7 @@ class _QueryProcess:
         assert self._child.stdin is not None
         self._child.kill()
         self._child.wait()
+        self._listener.join(1)  # it closes the pipe, which would rule out a `quick_exit`
         self._errors.close()
         with contextlib.suppress(BROKEN_PIPE):
             self._child.stdin.close()
