@@ -33,6 +33,7 @@ import tables.everyday
 import tables.loops
 import tables.notebook
 import tables.on_dask
+import tables.second_day
 import tables.tracing
 import tables.watching
 import tables.workbook
@@ -43,6 +44,7 @@ import wires.durable
 from figures import Measure
 
 TARGETS = "Workers, devices and the mesh"
+SECOND_DAY = "The second day and whole scripts"
 WATCHING = "Watching pandas"
 EVERYDAY = "Everyday jobs with tables"
 LOOPS = "Loops"
@@ -53,6 +55,7 @@ OWN_RUNS = {
     "everyday": EVERYDAY,
     "loops": LOOPS,
     "notebook_runs": SERIES,
+    "second_day": SECOND_DAY,
     "targets": TARGETS,
     "watching": WATCHING,
 }
@@ -68,6 +71,7 @@ SECTIONS: dict[str, dict[str, Measure]] = {
     LOOPS: tables.loops.PARTS,
     ON_DASK: tables.on_dask.PARTS,
     WATCHING: tables.watching.PARTS,
+    SECOND_DAY: tables.second_day.PARTS,
     "Databases": sql.command.PARTS,
     "Language models": ai.command.PARTS | assistant.command.PARTS,
     "Search": vectors.command.PARTS | retrieval.command.PARTS,
