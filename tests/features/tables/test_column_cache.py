@@ -14,6 +14,7 @@ from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 
+import psutil
 import pytest
 from csv_folders import write_folder
 from pandas.testing import assert_frame_equal
@@ -259,6 +260,30 @@ def test_a_file_that_changes_while_it_is_parsed_is_not_cached(data, monkeypatch)
     monkeypatch.setattr(parts, "read_file", read_and_change)
     read(write(data, a=ROWS))
     assert not entries(data)
+
+
+def test_a_link_that_is_redirected_during_a_read_spoils_no_entry(data, monkeypatch):
+    def redirect_and_read(source, options, read_file=parts.read_file):
+        link.unlink()
+        link.symlink_to(data / "b.csv")
+        return read_file(source, options)
+
+    write(data, a=ROWS, b=ROWS.replace("Bonn", "Bern"))
+    (link := data.with_name("latest.csv")).symlink_to(data / "a.csv")
+    monkeypatch.setattr(parts, "read_file", redirect_and_read)
+    read(link)
+    assert not entries(data)
+
+
+def test_a_process_that_cannot_inspect_itself_reads_without_the_cache(data, monkeypatch):
+    def refuse():
+        raise psutil.AccessDenied
+
+    monkeypatch.setattr(palette_cache, "code_fingerprint", refuse)
+    settings = read_settings(data, {"VGD_STATE_DIR": str(data.parent / "state")})
+    cache = run_services.services(settings)[Caching].columns
+    assert len(read(write(data, a=ROWS), cache).frame) == 4
+    assert not (data.parent / "state").exists()
 
 
 def test_small_files_and_unpacked_copies_leave_no_cache(data, monkeypatch):

@@ -104,7 +104,7 @@ class ColumnCache:
         # A flow may bring its own libraries, and the options of pandas choose the type of text.
         libraries = [each.__version__ for each in (np, pa, pd)], repr(pd.Series([""]).array)
         name = _hash(self._code, libraries, settings, file.name, file.constants, key)
-        return Entry(self, file, self._folder / _hash(str(file.path), file.stamp) / name)
+        return Entry(self, source, file, self._folder / _hash(str(file.path), file.stamp) / name)
 
     def _is_private(self) -> bool:
         """Create the folder, and return whether no one else can read it or plant a pickle."""
@@ -157,6 +157,7 @@ class Entry:
     """The place of one result, which may not exist. No method raises an `OSError`."""
 
     cache: ColumnCache
+    source: Source
     file: File
     stem: Path
 
@@ -199,10 +200,9 @@ class Entry:
         draft = state / f"{os.urandom(8).hex()}{DRAFT_SUFFIX}"
         try:
             yield draft if self._prepare() else None
-            with suppress(OSError, ChangedError):
-                self.file.check()
-                size_bytes = draft.stat().st_size
-                if self.cache.reserve(size_bytes - reserved_bytes):
+            with suppress(OSError):
+                size_bytes, is_unchanged = draft.stat().st_size, File.of(self.source) == self.file
+                if is_unchanged and self.cache.reserve(size_bytes - reserved_bytes):
                     reserved_bytes = size_bytes
                     draft.replace(self.stem.with_suffix(f".{_checksum(draft)}"))
                     reserved_bytes = 0

@@ -27,11 +27,17 @@ def services(settings: Settings) -> dict[type, object]:
 
 
 def _column_cache(settings: Settings) -> object:
+    import psutil  # type: ignore[import-untyped]  # it has no types
+
     from vgd_kernel.features.tables.column_cache import ColumnCache
     from vgd_kernel.services.palette_cache import code_fingerprint
 
+    try:
+        code = code_fingerprint()
+    except OSError, ImportError, psutil.Error:  # a sandbox hides /proc, or VGD is not installed
+        code = None
     folder = secrets_folder(settings).parent / ".table-cache"
-    return ColumnCache(folder, settings[TableSettings].table_cache_mb * 1e6, code_fingerprint())
+    return ColumnCache(folder, settings[TableSettings].table_cache_mb * 1e6, code)
 
 
 def _function_steps() -> TableFunctions:

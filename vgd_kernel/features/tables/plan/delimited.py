@@ -252,8 +252,8 @@ def _cached_checks(
 ) -> Iterator[_CheckedFiles]:
     """Check only the files that no earlier run has checked."""
     key = "checked", pl.__version__, layout
-    entries = {file: cache_entry(file.source, options, *key) for file in files}
-    known = {file: entry.load() for file, entry in entries.items() if entry}
+    entries = {x.file: x for file in files if (x := cache_entry(file.source, options, *key))}
+    known = {file: entry.load() for file, entry in entries.items()}
     for is_known, group in groupby(files, lambda file: bool(known.get(file))):
         if is_known:
             for values in (known[file] for file in group):
@@ -261,7 +261,7 @@ def _cached_checks(
                 yield _CheckedFiles(**values, checks=CellChecks(values["reading"], options, texts))
             continue
         for each in check(list(group), layout, options):
-            if len(each.starts) == 1 and (entry := entries[next(iter(each.starts))]):
+            if len(each.starts) == 1 and (entry := entries.get(next(iter(each.starts)))):
                 entry.store(
                     {x.name: getattr(each, x.name) for x in fields(each) if x.name != "checks"}
                 )
