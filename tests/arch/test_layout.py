@@ -62,7 +62,11 @@ def test_only_the_settings_read_the_environment() -> None:
         # a process that gets its variables with its task may set them
         if re.search(r"os\.(environ(?!\.update\()|getenv)\b", path.read_text("utf-8"))
     ]
-    assert sorted(readers) == ["vgd_kernel/settings.py", "vgd_kernel/system/host.py"]
+    assert sorted(readers) == [
+        "vgd_kernel/features/jobs/running/kernel_imports.py",  # in a kernel without this package
+        "vgd_kernel/settings.py",
+        "vgd_kernel/system/host.py",
+    ]
 
 
 def test_no_work_is_left_undone_in_the_code() -> None:

@@ -29,10 +29,9 @@ PACKAGES = frozenset({
 reads the working directory nor registers anything with the kernel, as Matplotlib's does."""
 
 OBSERVER = """
-import sys
-from os import environ  # the notebook's own, in a kernel that has not imported this package
+import os, sys
 
-changes, variables = [], dict(environ)
+changes, variables = [], dict(os.environ)
 
 def caller():
     frame = sys._getframe(2)

@@ -75,6 +75,7 @@ def plan_objects(
 
     The cluster's workers read them by themselves, so the footers of Parquet files are enough then.
     """
+    options = replace(options, cache=None)  # the copies do not outlast the query
     store, is_copied = ObjectStore(options), format == "csv" or not is_for_cluster
     with ExitStack() as stack, _left_to_reader(), scratch_folder() as scratch:
         folder, files = stack.enter_context(scratch_folder()), []
