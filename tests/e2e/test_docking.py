@@ -138,3 +138,4 @@ def test_one_click_docks_and_the_selection_follows_both_ways(lab: Lab, page: Pag
     dock.get_by_test_id("tool-dock").click()
     expect(dock).to_have_count(0)
     expect(code_cell(page, 0).get_by_test_id("node-out")).to_be_attached()
+    expect(page.locator(".jp-NotebookPanel:focus-within")).to_have_count(1)

@@ -92,7 +92,10 @@ export function addDocking(services: Services, restorer: ILayoutRestorer | null)
       dock.undocked.connect(() => {
         // Close All Tabs may reach the notebook after its canvas
         queueMicrotask(() => {
-          if (!closing.has(notebook)) remember(notebook);
+          if (closing.has(notebook)) return;
+          remember(notebook);
+          // else the focus would go with the tab, and the notebook's shortcuts with it
+          if (notebook.isVisible) app.shell.activateById(notebook.id);
         });
       });
       dock.title.changed.connect(save);
