@@ -85,8 +85,8 @@ class Predictions(Protocol):
     def shipment(self, model: str, version: int) -> dict[str, Any]:
         """Return the ``shipped`` that names the versions in use, if any; reads the disk."""
 
-    async def export(self, model: Predicting, version: int) -> tuple[Any, bytes]:
-        """Return the `Version` that a model from `open` would use now, and its file.
+    async def for_workers(self, model: Predicting, options: Any) -> tuple[Any, Any]:
+        """Return the `Version` that a model from `open` would use now, and its `PartFunction`.
 
         Raises:
             VgdError: There is no such model, or it cannot be loaded.

@@ -66,10 +66,13 @@ class RegisteredModels:
             return {}
         return dict(msgspec.json.decode(msgspec.json.encode(shipment or {})))
 
-    async def export(self, model: Predicting, version: int) -> tuple[Version, bytes]:
+    async def for_workers(self, model: Predicting, options: Any) -> tuple[Version, Any]:
+        from vgd_kernel.features.serving.table_parts import part_function
+
         assert isinstance(model, Predictor), "it comes from `open`"
-        chosen = (await model.choose(version)).version
-        return chosen, await asyncio.to_thread(self._registry.read, chosen)
+        chosen = (await model.choose(options.version)).version
+        content = await asyncio.to_thread(self._registry.read, chosen)
+        return chosen, await asyncio.to_thread(part_function, chosen, content, options)
 
     def connect(self, ctx: Context, model: str, url: str, token: str) -> Predicting:
         from vgd_kernel.features.serving.remote import RemoteModel

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Iterable, Mapping
 from functools import partial
-from typing import Any, ClassVar, Literal
+from typing import Any, ClassVar, Literal, cast
 from urllib.parse import urlsplit
 
 from pydantic import Field
@@ -238,16 +238,14 @@ class Predict(NodeWithCredentials):
         self, ctx: Context, model: Predicting, options: TableOptions, msg: Message
     ) -> PartFunction | str:
         """Return the prediction for the cluster's workers, or why it cannot run there."""
-        from vgd_kernel.features.serving.table_parts import part_function
-
         if self.run_in != "auto" or policy_of(ctx).confined:
             return "Its model runs in a sandbox or a service."
         if self.error_column:
             return "It has an error column, whose failures are counted in the whole table."
         models = ctx.service(Predictions)  # type: ignore[type-abstract]  # a protocol
-        version, content = await models.export(model, self.version)
+        version, function = await models.for_workers(model, options)
         msg["prediction"] = {"model": version.name, "version": version.version}
-        return await asyncio.to_thread(part_function, version, content, options)
+        return cast(PartFunction, function)
 
     def _table_options(self) -> TableOptions | None:
         """Return the settings for tables; None if the prediction replaces the payload."""
