@@ -4,11 +4,11 @@
 FLOW_ATTRIBUTES = frozenset("""
     acall add adopt after amap anchor_file apply assist at_revision by_id call canonical canvas chat
     check commit connect deploy diff drawing edits entries entry find from_json from_notebook
-    from_snippet gather group hand_over input insert inspection install_packages is_taken live load
-    map name node observe offer output path pin place promote record registry remove replace restore
-    revision revision_key revisions run run_part save save_for_jobs schedule serve set_history
-    settle share source_file state stop svg take_edits test to_airflow to_argo to_json to_langgraph
-    to_notebook to_python to_snippet unpin unshare unwire update wire
+    from_snippet gather group hand_over input insert inspection install_packages is_taken last_run
+    live load map name node observe offer output path pin place promote record registry remove
+    replace restore revision revision_key revisions run run_part save save_for_jobs schedule serve
+    set_history settle share source_file state stop svg take_edits test to_airflow to_argo to_json
+    to_langgraph to_notebook to_python to_snippet unpin unshare unwire update wire
 """.split())  # fmt: skip # noqa: SIM905
 NODE_ATTRIBUTES = frozenset("""
     config configure dropped_rows entry flow id move output port remove set source_rows

@@ -131,7 +131,8 @@ class ForkingProvisioner(LocalProvisioner):
         order = {"arguments": arguments, "environment": environment, "folder": str(folder)}
         with spare.orders:
             spare.orders.write(json.dumps(order).encode() + b"\n")
-        vars(self).update(process=spare, pid=spare.pid, pgid=spare.pid, cwd=folder)
+        self.process, self.cwd = spare, folder
+        self.pid = self.pgid = spare.pid
         return self.connection_info
 
 

@@ -202,7 +202,8 @@ class WarmParents:
 
     def series(self, key: Hashable) -> Series:
         with self._lock:
-            self._series[key] = self._series.pop(key, None) or Series(self, self._cold)
+            known = self._series.pop(key, None)
+            self._series[key] = known or Series(self, self._cold)
             if len(self._series) > MAX_SERIES:
                 del self._series[next(iter(self._series))]
             return self._series[key]

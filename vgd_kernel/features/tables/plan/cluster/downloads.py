@@ -12,7 +12,7 @@ from vgd_kernel.features.tables.plan.cluster.tasks import ClusterError, worker_n
 from vgd_kernel.model.errors import FlowError
 
 
-class Credentials(WorkerPlugin):
+class Credentials(WorkerPlugin):  # type: ignore[misc]  # distributed has no types
     """Holds the arguments of s3fs during one query. Dask shows and logs tasks, but not plugins."""
 
     def __init__(self, storage: Mapping[str, Any]) -> None:

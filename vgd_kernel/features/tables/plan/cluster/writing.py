@@ -108,7 +108,8 @@ def _draft(
     """Write one task's rows, or return why the flow has to try that itself."""
     if not folder.is_dir():
         return f"{worker_name()} does not have the folder {folder.parent}."
-    rows, keys = partition.drop(hidden()).collect(engine="streaming"), list(style.partition_by)
+    shown = partition.drop(hidden())  # type: ignore[arg-type]  # it selects columns
+    rows, keys = shown.collect(engine="streaming"), list(style.partition_by)
     convert = partial(_as_frame, dtypes=dtypes, origins=origins)
     if not rows.height:
         return _Drafts(convert(rows), 0, 0, [], [])
