@@ -131,7 +131,7 @@ class ForkingProvisioner(LocalProvisioner):
         order = {"arguments": arguments, "environment": environment, "folder": str(folder)}
         with spare.orders:
             spare.orders.write(json.dumps(order).encode() + b"\n")
-        self.process, self.cwd = spare, folder
+        self.process, self.cwd = cast(Any, spare), folder  # it has the methods of a Popen
         self.pid = self.pgid = spare.pid
         return self.connection_info
 
