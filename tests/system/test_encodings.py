@@ -8,7 +8,6 @@ from vgd_kernel.features.documents.reading.reader import decode
 from vgd_kernel.features.tables.formats.encodings import decoded, encoding_of
 from vgd_kernel.features.tables.formats.options import Options, TableError
 from vgd_kernel.features.tables.formats.reader import read_table
-from vgd_kernel.system import encodings
 
 WESTERN = (
     "Müller", "Café", "£5", "20°C", "€", "½", "°", "Acme™", "O’Brien", "5±1 µm", "Größe", "Peña",
@@ -34,22 +33,6 @@ def test_small_western_tables(encoding, mark):
         for rows in (1, 40):
             text = "name,count\n" + f"{word},1\n" * rows
             assert_decoded((mark + text).encode(encoding), text)
-
-
-@pytest.mark.parametrize(
-    "data",
-    [
-        b"",
-        b"a,b\r\n1,\t2\n",
-        b"%PDF-1",
-        b"+AGE-,~{b~}\n",
-        b"# Coding: cp1252\n# coding: cp1252\na\n",
-    ],
-)
-def test_ascii_gets_the_encoding_that_chardet_detects(data, monkeypatch):
-    encoding = encodings.detect_encoding(data)
-    monkeypatch.setattr(encodings, "_is_plain_ascii", lambda data: False)
-    assert encoding == encodings.detect_encoding(data)
 
 
 @pytest.mark.parametrize("word", ["Köln", "Peña", "François", "Århus", "Größe", "AÇÃO"])

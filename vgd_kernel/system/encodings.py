@@ -13,8 +13,6 @@ _CANDIDATES = (
 )  # fmt: skip
 """With any other code page, chardet misreads Western tables that have few accents."""
 
-_PRINTABLE = b"\t\n\r" + bytes(range(32, 127))
-
 _WESTERN_UTF8 = re.compile(rb"[\xc2\xc3][\x80-\xbf]|\xe2[\x80\x82][\x80-\xbf]")
 
 
@@ -25,8 +23,6 @@ def marked_encoding(data: bytes) -> str:
 
 def detect_encoding(data: bytes) -> str:
     """Return the codec for a file that declares none. Decoding with it may still fail."""
-    if _is_plain_ascii(data):  # importing chardet takes longer than reading a small table
-        return "utf-8"
     import chardet
 
     name = chardet.detect(
@@ -35,14 +31,6 @@ def detect_encoding(data: bytes) -> str:
     # cp1252 accepts a UTF-8 file with one damaged byte, and garbles it. As UTF-8, it is refused.
     is_mixed = name == "cp1252" and _WESTERN_UTF8.search(data)
     return "utf-8" if not name or name == "ascii" or is_mixed else name
-
-
-def _is_plain_ascii(data: bytes) -> bool:
-    """Return whether it is lines of printable ASCII that declare no encoding."""
-    if not data.isascii() or data.translate(None, _PRINTABLE):
-        return False
-    lowercase = data.lower()
-    return b"coding" not in lowercase and b"charset" not in lowercase
 
 
 def describe_assumption(text: str, encoding: str) -> str:
