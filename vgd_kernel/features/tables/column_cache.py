@@ -42,6 +42,7 @@ from vgd_kernel.system.files import (
     DRAFT_SUFFIX,
     exclude_from_backups,
     read_json_object,
+    replace_file,
     write_private,
 )
 from vgd_kernel.system.host import HAS_USER_IDS
@@ -204,7 +205,7 @@ class Entry:
                 size_bytes, is_unchanged = draft.stat().st_size, File.of(self.source) == self.file
                 if is_unchanged and self.cache.reserve(size_bytes - reserved_bytes):
                     reserved_bytes = size_bytes
-                    draft.replace(self.stem.with_suffix(f".{_checksum(draft)}"))
+                    replace_file(draft, self.stem.with_suffix(f".{_checksum(draft)}"))
                     reserved_bytes = 0
         finally:
             self.cache.reserve(-reserved_bytes)
